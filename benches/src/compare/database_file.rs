@@ -11,12 +11,14 @@ use anyhow::{Context as _, Result};
 /// Time between two looks at the write-ahead file.
 const SAMPLE_PERIOD: Duration = Duration::from_millis(200);
 
-/// The database among the files of a data directory: Quorate's `state-N.db` or etcd's `db`.
+/// The database among the files of a data directory: Quorate's `state-N.db` or etcd's `db`. Quorate has a small `db`
+/// too, as a marker, so the largest of these files counts.
 ///
 /// # Errors
 /// When there is none.
 pub fn find(directory: &Path) -> Result<PathBuf> {
     let mut directories = vec![directory.to_owned()];
+    let mut candidates = Vec::new();
     while let Some(directory) = directories.pop() {
         for entry in fs::read_dir(directory)? {
             let path = entry?.path();
@@ -24,11 +26,12 @@ pub fn find(directory: &Path) -> Result<PathBuf> {
             if path.is_dir() {
                 directories.push(path);
             } else if name == "db" || (name.starts_with("state-") && name.ends_with(".db")) {
-                return Ok(path);
+                candidates.push((fs::metadata(&path)?.len(), path));
             }
         }
     }
-    None.with_context(|| format!("no database in {}", directory.display()))
+    let largest = candidates.into_iter().max().map(|(_, path)| path);
+    largest.with_context(|| format!("no database in {}", directory.display()))
 }
 
 /// Removes a file from the page cache.
@@ -68,4 +71,22 @@ pub fn largest_wal_during<T>(database: &Path, work: impl FnOnce() -> T) -> (T, u
         drop(running);
         (outcome, sampler.join().expect("the thread does not panic"))
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn marker_is_not_taken_for_the_database() {
+        let place = tempfile::tempdir().unwrap();
+        let snap = place.path().join("member/snap");
+        fs::create_dir_all(&snap).unwrap();
+        fs::write(snap.join("db"), "marker").unwrap();
+        assert_eq!(find(place.path()).unwrap(), snap.join("db"));
+        for (name, bytes) in [("state-00000001.db", 4096), ("state-00000001.db-wal", 8192)] {
+            fs::write(snap.join(name), vec![0; bytes]).unwrap();
+        }
+        assert_eq!(find(place.path()).unwrap(), snap.join("state-00000001.db"));
+    }
 }
