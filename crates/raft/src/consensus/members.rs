@@ -24,6 +24,15 @@ impl Shared {
         self.local.machine.membership.read().operation.clone()
     }
 
+    /// The name that `member` has published, or with which it is joining.
+    pub(crate) fn known_name(&self, member: u64) -> Option<String> {
+        let attributes = self.local.machine.store.read(|store| store.members());
+        let published =
+            attributes.iter().find(|it| it.member.0 == member).map(|it| it.name.clone());
+        let joining = self.open_operation().filter(|open| open.member == member);
+        published.into_iter().chain(joining.map(|open| open.name)).find(|name| !name.is_empty())
+    }
+
     /// The removed members, ordered by ID.
     pub(crate) fn tombstones(&self) -> Vec<Tombstone> {
         self.local.machine.membership.read().tombstones.values().cloned().collect()

@@ -24,6 +24,8 @@ impl Shared {
         };
         let last = self.raft.data_metrics().borrow_watched().last_log;
         let voters = self.members().into_iter().filter(|it| it.votes);
+        let membership = self.membership();
+        let names = membership.nodes().filter_map(|(id, _)| Some((*id, self.known_name(*id)?)));
         let holding = DiskState::Running(Running {
             has_quorum: self.sees_quorum(),
             last: last.map(|last| (last.leader_id.term, last.index)),
@@ -38,6 +40,7 @@ impl Shared {
             voters: voters
                 .map(|it| ProcessIdentity { name: it.name, peer_urls: it.peer_urls })
                 .collect(),
+            names: names.collect(),
             voters_needed: self.voters_needed(),
         });
         Presence {

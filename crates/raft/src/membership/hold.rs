@@ -47,15 +47,6 @@ struct Sightings {
     without_data: Vec<ProcessIdentity>,
 }
 
-impl ObservedMember {
-    /// The ID of the voter that this peer knows by `name`.
-    fn voter_named(&self, name: &str) -> Option<u64> {
-        let voter = self.running.voters.iter().find(|it| !name.is_empty() && it.name == name)?;
-        let listed = self.found.members.iter().find(|it| it.peer_urls == voter.peer_urls)?;
-        Some(listed.id)
-    }
-}
-
 /// What the search for this member's original needs.
 pub(crate) struct MoveHold {
     /// The peer URLs of this process.
@@ -279,7 +270,8 @@ impl Controller {
                  copies, or name a real member in --join-seeds"
             ),
             MoveDecision::Unconfirmed(missing) => {
-                let name = |id: &u64| self.known_name(*id).unwrap_or_else(|| format!("{id:x}"));
+                let name =
+                    |id: &u64| self.shared.known_name(*id).unwrap_or_else(|| format!("{id:x}"));
                 let names: Vec<_> = missing.iter().map(name).collect();
                 format!(
                     "this member may still run at its old address {listed}, and too few voters confirm the \
@@ -437,25 +429,17 @@ impl Controller {
     fn members_of(&self, process: &ProcessIdentity, peers: &[ObservedMember]) -> Vec<u64> {
         // Not the applied membership: a voter counts from the moment that the log has it.
         let membership = self.shared.membership();
-        let known = membership.nodes().find(|(id, peer)| match self.known_name(**id) {
+        let known = membership.nodes().find(|(id, peer)| match self.shared.known_name(**id) {
             Some(name) => name == process.name,
             None => process.is_at(&peer.peer_urls),
         });
         let joined_since = peers
             .iter()
             .filter(|peer| !peer.running.is_copy)
-            .filter_map(|peer| peer.voter_named(&process.name))
-            .filter(|id| membership.get_node(id).is_none());
+            .flat_map(|peer| &peer.running.names)
+            .filter(|(id, name)| *name == process.name && membership.get_node(id).is_none())
+            .map(|(id, _)| *id);
         known.map(|(id, _)| *id).into_iter().chain(joined_since).collect()
-    }
-
-    /// The name that `member` has published, or with which it is joining.
-    fn known_name(&self, member: u64) -> Option<String> {
-        let joining = self.shared.open_operation().filter(|open| open.member == member);
-        [self.name_of(member)]
-            .into_iter()
-            .chain(joining.map(|open| open.name))
-            .find(|name| !name.is_empty())
     }
 
     fn running_member(

@@ -78,6 +78,8 @@ pub(crate) struct Running {
     pub(crate) in_use_bytes: u64,
     /// The voters of its membership. Released versions report none.
     pub(crate) voters: Vec<ProcessIdentity>,
+    /// The ID and name of each member in its log whose name it knows. Released versions report none.
+    pub(crate) names: Vec<(u64, String)>,
     /// The cluster serves no clients until this many members vote.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) voters_needed: Option<usize>,
