@@ -155,7 +155,8 @@ impl Export {
         })
     }
 
-    /// Ends the read transaction if the rows are held. Only [`Self::each_row`] may read afterwards.
+    /// Ends the read transaction if the rows are held. Only [`Self::preview_rows`] and [`Self::each_row`] may read
+    /// afterwards.
     ///
     /// # Errors
     /// When the database cannot be read.

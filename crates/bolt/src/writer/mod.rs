@@ -8,7 +8,7 @@ mod sequential;
 mod tree;
 
 use std::collections::BTreeMap;
-use std::io::{self, Seek, Write};
+use std::io::{self, Cursor, Seek, Write};
 
 pub use error::WriteError;
 use error::shown;
@@ -92,6 +92,18 @@ impl<W: Write + Seek> Writer<W> {
             Some(name) => Err(WriteError::Unfinished { name: shown(name) }),
             None => Ok(()),
         }
+    }
+}
+
+impl Writer<Cursor<Box<[u8]>>> {
+    /// Copies a file that was begun in memory into the empty `sink`, where further buckets can follow.
+    ///
+    /// # Errors
+    /// When writing to the sink fails or a bucket was not finished.
+    pub fn continue_in<W: Write + Seek>(&self, sink: W) -> Result<Writer<W>, WriteError> {
+        self.check_finished()?;
+        let pages = self.pages.continue_in(sink)?;
+        Ok(Writer { pages, buckets: self.buckets.clone(), unfinished: None })
     }
 }
 

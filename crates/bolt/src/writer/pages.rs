@@ -1,6 +1,6 @@
 //! The page-level output of a writer: numbers pages consecutively and appends them to the file.
 
-use std::io::{self, BufWriter, Seek, SeekFrom, Write};
+use std::io::{self, BufWriter, Cursor, Seek, SeekFrom, Write};
 
 use crate::format::{HEADER_BYTES, Kind, META_PAGES, Meta, PAGE_BYTES, PageHeader, PageId};
 
@@ -76,5 +76,17 @@ impl<W: Write + Seek> Pages<W> {
         self.sink.seek(SeekFrom::Start(size_bytes))?;
         let sink = self.sink.into_inner().map_err(io::IntoInnerError::into_error)?;
         Ok((sink, size_bytes))
+    }
+}
+
+impl Pages<Cursor<Box<[u8]>>> {
+    /// Copies the pages into the empty `sink`, where further pages can follow.
+    pub fn continue_in<W: Write + Seek>(&self, mut sink: W) -> io::Result<Pages<W>> {
+        sink.seek(SeekFrom::Start(0))?;
+        let mut sink = BufWriter::with_capacity(BUFFER_BYTES, sink);
+        let memory = self.sink.get_ref();
+        sink.write_all(&memory.get_ref()[..memory.position() as usize])?;
+        sink.write_all(self.sink.buffer())?;
+        Ok(Pages { sink, next: self.next, failed: self.failed })
     }
 }

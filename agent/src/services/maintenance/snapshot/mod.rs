@@ -4,7 +4,7 @@
 //! directory, and released. Only then is the file sent. A slow client therefore ties up nothing but disk
 //! space, and gets a consistent point-in-time state.
 //!
-//! If the disk has no space for that file, the frozen state is read twice instead: to find the file's size and first
+//! If the disk has no space for that file, the frozen keys are read twice instead: to find the file's size and first
 //! pages, and to send it. A slow client then delays compaction, as it does on etcd.
 //!
 //! - [`backup::write`]: writes the file

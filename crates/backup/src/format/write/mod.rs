@@ -1,9 +1,12 @@
 //! Writes a member's state into the buckets of an etcd database. Creates every bucket that etcd does, even if empty.
 
-use std::io::{self, Seek, Write};
+#[cfg(test)]
+mod tests;
+
+use std::io::{self, Cursor, Seek, Write};
 
 use api::ETCD_CLUSTER_VERSION;
-use bolt::{BucketWriter, Finished, Outline, Sequential, Writer};
+use bolt::{BucketWriter, Finished, Sequential, Writer};
 use prost::Message;
 use raft::FrozenState;
 use storage::{BackendError, ExportedRow};
@@ -19,6 +22,13 @@ const CLUSTER_VERSION_MAX: &str = "3.5.0";
 
 /// The auth revision of a store whose users and roles have never changed.
 const AUTH_REVISION_FIRST: u64 = 1;
+
+/// The most memory for keeping every bucket but the keys between two passes. Larger buckets are read again, so their
+/// transaction stays open during the first pass, and SQLite's WAL grows.
+const BEGINNING_BYTES_MAX: usize = 64 << 20;
+
+/// Every bucket but the keys, in memory.
+type Beginning = Writer<Cursor<Box<[u8]>>>;
 
 /// The state cannot be written.
 #[derive(Debug, Error)]
@@ -54,7 +64,21 @@ pub fn write_for<W: Write + Seek>(
     scope: &V2Scope,
     sink: W,
 ) -> Result<Finished<W>, WriteError> {
-    write_pass(state, scope, Pass::Last, sink)
+    write_pass(state, scope, Pass::Last, None, sink)
+}
+
+/// What [`stream`] needs to know of a file before it sends the first byte.
+pub struct Outline {
+    /// `None` if it exceeds [`BEGINNING_BYTES_MAX`].
+    beginning: Option<Beginning>,
+    file: bolt::Outline,
+}
+
+impl Outline {
+    /// The size of the file.
+    pub fn size_bytes(&self) -> u64 {
+        self.file.size_bytes()
+    }
 }
 
 /// Reads the whole state to find the outline that [`stream`] needs. `discard` can abort that with an error. Blocks.
@@ -66,8 +90,39 @@ pub fn outline(
     scope: &V2Scope,
     discard: impl Write,
 ) -> Result<Outline, WriteError> {
-    let finished = write_pass(state, scope, Pass::First, Sequential::first_pass(discard))?;
-    Ok(finished.sink.into_outline())
+    outline_within(BEGINNING_BYTES_MAX, state, scope, discard)
+}
+
+fn outline_within(
+    memory_bytes: usize,
+    state: &FrozenState,
+    scope: &V2Scope,
+    discard: impl Write,
+) -> Result<Outline, WriteError> {
+    let beginning = beginning_within(memory_bytes, state, scope)?;
+    if beginning.is_some() {
+        state.rows.release_tables()?;
+    }
+    let sink = Sequential::first_pass(discard);
+    let finished = write_pass(state, scope, Pass::First, beginning.as_ref(), sink)?;
+    Ok(Outline { beginning, file: finished.sink.into_outline() })
+}
+
+/// Writes every bucket but the keys into memory; `None` if they do not fit.
+fn beginning_within(
+    memory_bytes: usize,
+    state: &FrozenState,
+    scope: &V2Scope,
+) -> Result<Option<Beginning>, WriteError> {
+    match begin(state, scope, Cursor::new(vec![0; memory_bytes].into_boxed_slice())) {
+        Ok(beginning) => Ok(Some(beginning)),
+        Err(WriteError::Form(bolt::WriteError::Io(error)))
+            if error.kind() == io::ErrorKind::WriteZero =>
+        {
+            Ok(None)
+        }
+        Err(error) => Err(error),
+    }
 }
 
 /// As [`write_for`], into a sink that cannot seek.
@@ -80,19 +135,20 @@ pub fn stream(
     outline: &Outline,
     sink: impl Write,
 ) -> Result<(), WriteError> {
-    let finished = write_pass(state, scope, Pass::Last, Sequential::second_pass(sink, outline))?;
-    if finished.sink.into_outline() != *outline {
+    let sink = Sequential::second_pass(sink, &outline.file);
+    let finished = write_pass(state, scope, Pass::Last, outline.beginning.as_ref(), sink)?;
+    if finished.sink.into_outline() != outline.file {
         let error = io::Error::other("the state changed between two passes");
         return Err(bolt::WriteError::Io(error).into());
     }
     Ok(())
 }
 
-/// Whether the state will be read again.
+/// Whether the keys will be read again.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Pass {
     First,
-    /// Releases the state as it goes.
+    /// Releases the keys as it goes.
     Last,
 }
 
@@ -100,34 +156,49 @@ fn write_pass<W: Write + Seek>(
     state: &FrozenState,
     scope: &V2Scope,
     pass: Pass,
+    beginning: Option<&Beginning>,
     sink: W,
 ) -> Result<Finished<W>, WriteError> {
-    let mut file = Writer::new(sink).map_err(bolt::WriteError::Io)?;
-    fill(&mut file, v2::BUCKET, |bucket| v2::write(&state.rows, scope, bucket))?;
-    if scope.is_v2_only {
-        fill(&mut file, "key", |_| Ok(()))?;
-        fill(&mut file, "meta", |bucket| meta(state, bucket))?;
-        return Ok(file.finish()?);
-    }
-    fill(&mut file, "lease", |bucket| leases(state, bucket))?;
-    fill(&mut file, "alarm", |bucket| alarms(state, bucket))?;
-    fill(&mut file, "auth", |bucket| auth(state, bucket))?;
-    fill(&mut file, "authUsers", |bucket| {
-        state.rows.each_user(|name, user| Ok(bucket.put(name.as_bytes(), user)?))
-    })?;
-    fill(&mut file, "authRoles", |bucket| {
-        state.rows.each_role(|name, role| Ok(bucket.put(name.as_bytes(), role)?))
-    })?;
-    fill(&mut file, "cluster", |bucket| cluster(state, bucket))?;
-    fill(&mut file, "members", |bucket| members(state, bucket))?;
-    fill(&mut file, "members_removed", |bucket| removed(state, bucket))?;
-    fill(&mut file, "meta", |bucket| meta(state, bucket))?;
+    let mut file = match beginning {
+        Some(beginning) => beginning.continue_in(sink)?,
+        None => begin(state, scope, sink)?,
+    };
     if pass == Pass::Last {
-        // The keys take longest, and need no open transaction.
+        // The keys take longest. An open transaction would stop SQLite's checkpoints for all that time.
         state.rows.release_tables()?;
     }
-    fill(&mut file, "key", |bucket| keys(state, pass, bucket))?;
+    if scope.is_v2_only {
+        fill(&mut file, "key", |_| Ok(()))?;
+    } else {
+        fill(&mut file, "key", |bucket| keys(state, pass, bucket))?;
+    }
     Ok(file.finish()?)
+}
+
+/// Begins a file with every bucket but the keys.
+fn begin<W: Write + Seek>(
+    state: &FrozenState,
+    scope: &V2Scope,
+    sink: W,
+) -> Result<Writer<W>, WriteError> {
+    let mut file = Writer::new(sink).map_err(bolt::WriteError::Io)?;
+    fill(&mut file, v2::BUCKET, |bucket| v2::write(&state.rows, scope, bucket))?;
+    if !scope.is_v2_only {
+        fill(&mut file, "lease", |bucket| leases(state, bucket))?;
+        fill(&mut file, "alarm", |bucket| alarms(state, bucket))?;
+        fill(&mut file, "auth", |bucket| auth(state, bucket))?;
+        fill(&mut file, "authUsers", |bucket| {
+            state.rows.each_user(|name, user| Ok(bucket.put(name.as_bytes(), user)?))
+        })?;
+        fill(&mut file, "authRoles", |bucket| {
+            state.rows.each_role(|name, role| Ok(bucket.put(name.as_bytes(), role)?))
+        })?;
+        fill(&mut file, "cluster", |bucket| cluster(state, bucket))?;
+        fill(&mut file, "members", |bucket| members(state, bucket))?;
+        fill(&mut file, "members_removed", |bucket| removed(state, bucket))?;
+    }
+    fill(&mut file, "meta", |bucket| meta(state, bucket))?;
+    Ok(file)
 }
 
 fn fill<W: Write + Seek>(
