@@ -65,7 +65,7 @@ pub(super) enum MoveDecision {
     Copy,
     /// The member stays out of raft while its seeds are copies.
     AmongCopies,
-    /// It stays out until more of these voters answer, or the operator confirms the move.
+    /// It stays out until more of these members answer, or the operator confirms the move.
     Unconfirmed(BTreeSet<u64>),
 }
 
@@ -90,25 +90,43 @@ pub(super) fn decide(facts: &MoveFacts) -> MoveDecision {
     if facts.old_address == OldAddress::Silent && has_confirmation {
         return MoveDecision::Release;
     }
+    MoveDecision::Unconfirmed(members_to_reach(facts))
+}
+
+/// The members whose responses would confirm the move. A removed voter never responds, so the new members that keep it
+/// awaited are named in its place.
+fn members_to_reach(facts: &MoveFacts) -> BTreeSet<u64> {
     let awaited = awaited_voters(facts).into_iter().flatten();
-    let missing = awaited.filter(|id| *id != facts.member && !facts.is_apart(*id));
-    MoveDecision::Unconfirmed(missing.collect())
+    let silent: BTreeSet<u64> =
+        awaited.filter(|id| *id != facts.member && !facts.is_apart(*id)).collect();
+    if silent.is_disjoint(&facts.removed) {
+        return silent;
+    }
+    let mut new_members = silent_new_members(facts);
+    // This member may have been a learner when it left.
+    new_members.remove(&facts.member);
+    &(&silent - &facts.removed) | &new_members
 }
 
 /// The voters without those that were removed while this member was away, which can never confirm. A new member may
 /// vote in their place, so they are left out only once every new member has confirmed or has lost its data.
 fn awaited_voters(facts: &MoveFacts) -> Vec<BTreeSet<u64>> {
-    let is_accounted_for = |id: &u64| {
-        facts.is_apart(*id)
-            || facts.removed.contains(id)
-            || facts.voters.iter().any(|voters| voters.contains(id))
-    };
-    let gone = if facts.listed_by_peers.iter().all(is_accounted_for) {
+    let gone = if silent_new_members(facts).is_empty() {
         &facts.removed - &facts.confirmed
     } else {
         BTreeSet::new()
     };
     facts.voters.iter().map(|voters| voters - &gone).collect()
+}
+
+/// The members that this one does not know as voters, and that may work with the original.
+fn silent_new_members(facts: &MoveFacts) -> BTreeSet<u64> {
+    let is_accounted_for = |id: &u64| {
+        facts.is_apart(*id)
+            || facts.removed.contains(id)
+            || facts.voters.iter().any(|voters| voters.contains(id))
+    };
+    facts.listed_by_peers.iter().copied().filter(|id| !is_accounted_for(id)).collect()
 }
 
 /// Whether the original, if it runs behind a partition, is left without a quorum there. The moving member's own
@@ -184,7 +202,16 @@ mod tests {
         };
         assert_eq!(without_3(&[1, 2], &[2]), Release);
         assert_eq!(without_3(&[1, 2, 4], &[2, 4]), Release);
-        assert_ne!(without_3(&[1, 2, 4], &[2]), Release, "the original and 4 may be a quorum");
+        assert_eq!(
+            without_3(&[1, 2, 4], &[2]),
+            Unconfirmed([4].into()),
+            "the original and 4 may be a quorum, and 3 cannot be made reachable"
+        );
+        assert_eq!(without_3(&[1, 2, 4], &[]), Unconfirmed([2, 4].into()));
+        let (listed_by_peers, removed) = ([1, 2, 4].into(), [3].into());
+        let learner =
+            MoveFacts { member: 4, listed_by_peers, removed, ..facts(3, OldAddress::Silent, &[1]) };
+        assert_eq!(decide(&learner), Unconfirmed([2].into()));
         assert_eq!(without_3(&[1, 2, 4], &[4]), Unconfirmed([2].into()));
     }
 
