@@ -63,24 +63,8 @@ pub(super) fn check(path: &Path) -> Result<(), DataDirError> {
     }
     // An archive accounts for the data of an imported etcd, and for logs in a `--wal-dir` in this directory.
     let has_archive = !layout::archives(path)?.is_empty();
-    let is_ours = |name: &str| {
-        name == RECOVERING
-            || is_archive(name)
-            || is_replaced(name)
-            || (has_archive && is_etcd_archive(name))
-    };
-    let known = |name: &String| {
-        is_harmless(name)
-            || is_ours(name)
-            || [LOCK, PINS, LOG, DATABASE, UNFINISHED].contains(&name.as_str())
-            || Relation::Successor.file() == name
-            || [IncarnationPurpose::Claim, IncarnationPurpose::Bootstrap]
-                .iter()
-                .any(|drawn| drawn.file() == name)
-            || BootRecord::EARLY.iter().any(|record| record.file() == name)
-            || name.ends_with(sealed::UNFINISHED_SUFFIX)
-    };
-    if let Some(name) = disk::names(&member)?.into_iter().find(|name| !known(name)) {
+    let mut names = disk::names(&member)?.into_iter();
+    if let Some(name) = names.find(|name| !may_precede_identity(name, has_archive)) {
         return foreign(&format!(
             "is not empty ({name:?} is in member/) and has no identity file; restore member/identity, or \
              choose an empty directory"
@@ -97,7 +81,7 @@ pub(super) fn check(path: &Path) -> Result<(), DataDirError> {
         DataSearch { root: path, entries_left: SEARCH_ENTRIES_MAX, ignores_logs: has_archive };
     for name in disk::names(path)? {
         if name != MEMBER
-            && !is_ours(&name)
+            && !is_set_aside(&name, has_archive)
             && !is_harmless(&name)
             && let Some(found) = search.find(&path.join(name), 1)?
         {
@@ -109,6 +93,26 @@ pub(super) fn check(path: &Path) -> Result<(), DataDirError> {
         }
     }
     Ok(())
+}
+
+/// Whether the entry holds data that a recovery, a replacement or an import has moved out of the way.
+fn is_set_aside(name: &str, has_archive: bool) -> bool {
+    name == RECOVERING
+        || is_archive(name)
+        || is_replaced(name)
+        || (has_archive && is_etcd_archive(name))
+}
+
+/// Whether `member/` may have this entry before it has an identity file.
+fn may_precede_identity(name: &str, has_archive: bool) -> bool {
+    let purposes = [IncarnationPurpose::Claim, IncarnationPurpose::Bootstrap];
+    is_harmless(name)
+        || is_set_aside(name, has_archive)
+        || [LOCK, PINS, LOG, DATABASE, UNFINISHED].contains(&name)
+        || Relation::Successor.file() == name
+        || purposes.iter().any(|purpose| purpose.file() == name)
+        || BootRecord::EARLY.iter().any(|record| record.file() == name)
+        || name.ends_with(sealed::UNFINISHED_SUFFIX)
 }
 
 /// A bounded search for member data among the other entries of a data directory.

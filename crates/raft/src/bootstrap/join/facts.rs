@@ -115,12 +115,7 @@ impl JoinProcedure<'_> {
     ) -> Result<JoinFacts, StartError> {
         let config = self.config;
         let identity = directory.identity();
-        let marks = DirectoryMarks {
-            is_copy: blocking(|| directory.boot_record(BootRecord::Copy))?.is_some(),
-            has_lost_log_disk: blocking(|| directory.has_lost_log_disk()),
-            is_recovery_due: self.settings.finding == Some(RestartCause::QuorumLost),
-            is_unstarted_restore: blocking(|| is_unstarted_restore(directory)),
-        };
+        let marks = self.marks(directory)?;
         let is_corrupt = marks.has_lost_log_disk
             || matches!(self.settings.finding, Some(RestartCause::Corrupt(_)));
         let successor_cluster = blocking(|| directory.successor_cluster())?;
@@ -156,10 +151,7 @@ impl JoinProcedure<'_> {
             }
             (facts.reading, boot.memory) = self.ask_witness(settings, limit).await;
             if let Some(restore) = restore {
-                let may_bootstrap =
-                    facts.may_bootstrap && facts.past.is_none() && boot.fault.is_none();
-                let is_due = restore.applies_to(&boot.memory)
-                    && (restore.offer.is_requested || may_bootstrap);
+                let is_due = is_restore_due(&restore, &facts, &boot);
                 boot.restore = Some(RestoreInputs { is_due, ..restore });
                 self.show(&facts, &boot, is_beginning);
             }
@@ -199,6 +191,15 @@ impl JoinProcedure<'_> {
                 self.discovery_server.callers(CONTACT_VALID_FOR * config.election_timeout);
         }
         Ok(facts)
+    }
+
+    fn marks(&self, directory: &DataDir) -> Result<DirectoryMarks, StartError> {
+        Ok(DirectoryMarks {
+            is_copy: blocking(|| directory.boot_record(BootRecord::Copy))?.is_some(),
+            has_lost_log_disk: blocking(|| directory.has_lost_log_disk()),
+            is_recovery_due: self.settings.finding == Some(RestartCause::QuorumLost),
+            is_unstarted_restore: blocking(|| is_unstarted_restore(directory)),
+        })
     }
 
     pub(super) fn may_bootstrap(&self) -> bool {
@@ -327,6 +328,18 @@ impl JoinProcedure<'_> {
         let is_durable = reading.volatile_uptime.is_none();
         (reading, ClusterRecord::Absent { is_durable })
     }
+}
+
+/// Whether an empty directory restores its source: on the operator's request, or in place of bootstrapping an empty
+/// cluster.
+fn is_restore_due(restore: &RestoreInputs, facts: &JoinFacts, boot: &BootInputs) -> bool {
+    if !restore.applies_to(&boot.memory) {
+        return false;
+    }
+    if restore.offer.is_requested {
+        return true;
+    }
+    facts.may_bootstrap && facts.past.is_none() && boot.fault.is_none()
 }
 
 /// The existing cluster, if it was recovered and has lost a member with this member's peer URLs. `None` also if no

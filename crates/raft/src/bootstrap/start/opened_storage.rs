@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use storage::{
-    Backend, BackendOptions, DataDir, Identity, Incarnation, Log, LogOptions, LowSpaceObserver,
-    MembershipStatus,
+    Backend, BackendOptions, DataDir, Identity, Incarnation, Log, LogOptions, LogState,
+    LowSpaceObserver, MembershipStatus,
 };
 use store::{MemberId, SharedStore};
 
@@ -50,24 +50,8 @@ impl OpenedStorage {
         };
         check_is_member(&data_dir, &identity)?;
         let snapshot_trigger = Arc::new(SnapshotTrigger::new(config.snapshot_count, 0));
-        let on_short: LowSpaceObserver = {
-            let trigger = snapshot_trigger.clone();
-            Arc::new(move || trigger.hurry())
-        };
-        let options = LogOptions {
-            sync_observer: config.observers.log_synced.clone(),
-            on_short: Some(on_short.clone()),
-            ..LogOptions::new(data_dir.log_directory())
-        };
-        let (log, mut log_state) = data_dir.open_log(config.disk.log_dir.as_deref(), options)?;
-        let fatal = hooks.clone();
-        let backend = Backend::open(BackendOptions {
-            on_fatal: Some(Arc::new(move |error| fatal.fatal(error.into()))),
-            commit_observer: config.observers.database_committed.clone(),
-            batching: config.disk.batching,
-            on_short: Some(on_short),
-            ..BackendOptions::new(data_dir.database_directory())
-        })?;
+        let (log, mut log_state, backend) =
+            open_files(config, &data_dir, &snapshot_trigger, hooks.clone())?;
         data_dir.check_agreement(&log_state, &backend)?;
         data_dir.mark_as_having_data();
         let history = Arc::new(backend.clone());
@@ -148,6 +132,33 @@ impl OpenedStorage {
             initial_members,
         })
     }
+}
+
+/// Opens the log and the database. Either asks for a snapshot when disk space is low, so that the log can be purged.
+fn open_files(
+    config: &Config,
+    data_dir: &DataDir,
+    snapshot_trigger: &Arc<SnapshotTrigger>,
+    hooks: Arc<dyn Hooks>,
+) -> Result<(Log, LogState, Backend), StartError> {
+    let on_short: LowSpaceObserver = {
+        let trigger = snapshot_trigger.clone();
+        Arc::new(move || trigger.hurry())
+    };
+    let options = LogOptions {
+        sync_observer: config.observers.log_synced.clone(),
+        on_short: Some(on_short.clone()),
+        ..LogOptions::new(data_dir.log_directory())
+    };
+    let (log, log_state) = data_dir.open_log(config.disk.log_dir.as_deref(), options)?;
+    let backend = Backend::open(BackendOptions {
+        on_fatal: Some(Arc::new(move |error| hooks.fatal(error.into()))),
+        commit_observer: config.observers.database_committed.clone(),
+        batching: config.disk.batching,
+        on_short: Some(on_short),
+        ..BackendOptions::new(data_dir.database_directory())
+    })?;
+    Ok((log, log_state, backend))
 }
 
 /// Rejects a directory whose member must never run again.
