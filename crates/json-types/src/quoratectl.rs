@@ -1,6 +1,5 @@
-//! The output of `quoratectl` that the charm, `quorate boot` and `quoratectl cluster` read.
+//! The output of `quoratectl backup`, and the other output that the charm, `quorate boot` and `quoratectl cluster` read.
 
-use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 
 /// The variable that describes the cluster to `backup choose`, in JSON. Not a flag, because the value holds the cluster
@@ -24,6 +23,9 @@ pub struct Backup {
     pub time: String,
     /// Size of the backup.
     pub bytes: u64,
+    /// Whether the backup is compressed.
+    #[serde(default)]
+    pub compressed: bool,
     /// Whether restoring the backup needs a private key.
     #[serde(default)]
     pub encrypted: bool,
@@ -32,14 +34,126 @@ pub struct Backup {
     pub warnings: Vec<String>,
 }
 
-/// The output of `backup restore`.
-#[derive(Debug, Deserialize)]
-pub struct Restored {
-    /// The backup that was restored.
+/// An entry of `backup list` or `backup verify`.
+#[derive(Debug, Serialize)]
+pub struct CheckedBackup {
+    /// The backup.
     #[serde(flatten)]
     pub backup: Backup,
+    /// What `backup verify` has found.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub status: Option<String>,
+}
+
+/// The output of `backup restore`.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Restored {
+    /// The backup that was restored, with the restored revision in place of its own.
+    #[serde(flatten)]
+    pub backup: Backup,
+    /// The revision at which the new cluster starts.
+    #[serde(default)]
+    pub restored_revision: i64,
+    /// ID of the new cluster, in hex without leading zeros.
+    #[serde(default)]
+    pub restored_cluster_id: String,
+    /// The index of the v2 store, if it was ever written.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub v2_index: Option<u64>,
+    /// The leases that got a default TTL, in hex.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unknown_leases: Vec<String>,
     /// Present if an older backup was restored in place of a damaged one.
-    pub lost: Option<IgnoredAny>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub lost: Option<Loss>,
+}
+
+/// The output of `backup export`.
+#[derive(Debug, Serialize)]
+pub struct Exported {
+    /// The backup that was exported, with the exported revision in place of its own.
+    #[serde(flatten)]
+    pub backup: Backup,
+    /// The leases that got a default TTL, in hex.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub unknown_leases: Vec<String>,
+    /// Present if an older backup was exported in place of a damaged one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub lost: Option<Loss>,
+}
+
+/// The changes that only a damaged backup has.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Loss {
+    /// The last revision of the backup that was used.
+    pub after_revision: i64,
+    /// The last revision of the backup that was wanted.
+    pub to_revision: i64,
+    /// Creation time of the backup that was used, RFC 3339.
+    pub after_time: String,
+    /// Creation time of the backup that was wanted, RFC 3339.
+    pub to_time: String,
+}
+
+/// The output of `backup restore --into-cluster`.
+#[derive(Debug, Serialize)]
+pub struct RestoredKeys {
+    /// The backup that was read, with the restored revision in place of its own.
+    #[serde(flatten)]
+    pub backup: Backup,
+    /// ID of the cluster that was compared with the backup, in hex without leading zeros.
+    pub target_cluster_id: String,
+    /// Whether the command only made the plan.
+    pub dry_run: bool,
+    /// The differences between the backup and the cluster.
+    pub plan: KeyPlan,
+    /// The number of keys whose writes were confirmed.
+    pub written: u64,
+    /// The planned keys that were left out.
+    pub not_written: UnwrittenKeys,
+    /// Present if an older backup was read in place of a damaged one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub lost: Option<Loss>,
+}
+
+/// How the keys of a backup differ from those of a running cluster.
+#[derive(Debug, Serialize)]
+pub struct KeyPlan {
+    /// The cluster does not have these keys.
+    pub missing: CountedKeys,
+    /// The cluster has other content for these keys.
+    pub changed: CountedKeys,
+    /// The cluster no longer has the leases of these keys.
+    pub lease_expired: CountedKeys,
+    /// The number of keys that are equal in both.
+    pub same: u64,
+    /// The number of keys that the backup does not have.
+    pub only_in_cluster: u64,
+    /// The number of planned writes.
+    pub to_write: u64,
+    /// The number of planned writes whose keys had a lease that has expired.
+    pub to_write_with_expired_lease: u64,
+}
+
+/// The planned keys that were not written, by cause.
+#[derive(Debug, Serialize)]
+pub struct UnwrittenKeys {
+    /// A client changed these keys after the plan was made.
+    pub changed: CountedKeys,
+    /// The leases of these keys expired after the plan was made.
+    pub lease_expired: CountedKeys,
+    /// The cluster refused these keys because of their size.
+    pub too_large: CountedKeys,
+}
+
+/// A count of keys, with the first few of them.
+#[derive(Debug, Serialize)]
+pub struct CountedKeys {
+    /// The number of all keys.
+    pub count: u64,
+    /// At most `--list-limit` keys, in Base64 as in the JSON of `get`.
+    pub keys: Vec<String>,
 }
 
 /// The part of an entry of `backup list`, or of the output of `backup restore`, that `quorate boot` reads.

@@ -9,6 +9,7 @@ use backup::stores::{
     races, retention,
 };
 use clap::Args;
+use serde_json::json;
 
 use super::flags::To;
 use crate::model::failure::{Failure, explained};
@@ -125,13 +126,13 @@ impl Job {
                 explained(&error)
             ));
         }
-        let mut object = entry.json();
+        let mut created = entry.description();
         // Against etcd and earlier releases, the object stays equal to that of `backup list`.
         if let Some(gap @ backup::V2Gap::Withheld) = v2_gap {
-            object["warnings"] = vec![gap.missing()].into();
+            created.warnings.push(gap.missing().to_owned());
         }
         context.printer.line(&match context.printer.format {
-            Format::Json => object.to_string(),
+            Format::Json => json!(created).to_string(),
             _ => format!("stored {entry}"),
         })?;
         Ok(retention::apply(&self.store, entry.line, keep).await?)

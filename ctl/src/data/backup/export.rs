@@ -6,6 +6,8 @@ use backup::progress;
 use backup::stores::{Download, Downloaded, Entry, Error, Selection, export, note};
 use backup::{BackupFile, PointInTime, V2Gap};
 use clap::Args;
+use json_types::quoratectl::{Backup, Exported};
+use serde_json::json;
 
 use super::flags::Origin;
 use super::restore::{report_lease, report_loss};
@@ -54,24 +56,18 @@ impl Export {
         let v2_gap = v2.ok().and_then(|header| V2Gap::of(header.as_ref()));
         let restored = progress::during("exporting", || export(full, point, &output))?;
 
-        let mut object = Entry { revision, ..last }.json();
-        let warnings = match &restored {
-            Some(restored) => restored.warnings.clone(),
-            None => v2_gap.iter().map(|gap| gap.missing().to_owned()).collect(),
+        let (warnings, unknown_leases) = match restored {
+            Some(restored) => (restored.warnings, restored.unknown_leases),
+            None => (v2_gap.iter().map(|gap| gap.missing().to_owned()).collect(), Vec::new()),
         };
-        if !warnings.is_empty() {
-            warnings.iter().for_each(|warning| note(format!("warning: {warning}")));
-            object["warnings"] = warnings.into();
-        }
-        if let Some(restored) = restored.filter(|it| !it.unknown_leases.is_empty()) {
-            object["unknown_leases"] =
-                restored.unknown_leases.into_iter().map(report_lease).collect();
-        }
-        if last < wanted {
-            object["lost"] = report_loss(&last, &wanted);
-        }
+        warnings.iter().for_each(|warning| note(format!("warning: {warning}")));
+        let exported = Exported {
+            backup: Backup { warnings, ..Entry { revision, ..last }.description() },
+            unknown_leases: unknown_leases.into_iter().map(report_lease).collect(),
+            lost: report_loss(&last, &wanted),
+        };
         Ok(context.printer.line(&match context.printer.format {
-            Format::Json => object.to_string(),
+            Format::Json => json!(exported).to_string(),
             _ => format!("exported revision {revision} from {last} to {name}"),
         })?)
     }

@@ -4,7 +4,8 @@ use std::collections::HashSet;
 
 use backup::progress;
 use backup::stores::{Entry, Error, Store, note, races};
-use serde_json::Value;
+use json_types::quoratectl::CheckedBackup;
+use serde_json::json;
 
 use super::flags::Origin;
 use crate::model::failure::Failure;
@@ -97,8 +98,8 @@ fn print(context: &mut Context, entries: &[Entry], statuses: &[String]) -> Resul
     let all = entries.iter().enumerate().map(|(place, entry)| (entry, statuses.get(place)));
     match printer.format {
         Format::Json => {
-            let objects: Vec<String> = all.map(|it| object(it).to_string()).collect();
-            printer.line(&format!("[{}]", objects.join(",")))?;
+            let backups: Vec<CheckedBackup> = all.map(description).collect();
+            printer.line(&json!(backups).to_string())?;
         }
         Format::Table => {
             let titles = &TITLES[..TITLES.len() - usize::from(statuses.is_empty())];
@@ -109,12 +110,8 @@ fn print(context: &mut Context, entries: &[Entry], statuses: &[String]) -> Resul
     Ok(printer.flush()?)
 }
 
-fn object((entry, status): (&Entry, Option<&String>)) -> Value {
-    let mut object = entry.json();
-    if let Some(status) = status {
-        object["status"] = status.as_str().into();
-    }
-    object
+fn description((entry, status): (&Entry, Option<&String>)) -> CheckedBackup {
+    CheckedBackup { backup: entry.description(), status: status.cloned() }
 }
 
 fn row((entry, status): (&Entry, Option<&String>)) -> Vec<String> {

@@ -7,7 +7,8 @@ use backup::progress;
 use backup::stores::{Download, Downloaded, Entry, Error, Selection, note};
 use backup::{PointInTime, UNKNOWN_LEASE_TTL_S};
 use clap::{Args, Command, FromArgMatches};
-use serde_json::{Value, json};
+use json_types::quoratectl::{Backup, Loss, Restored};
+use serde_json::json;
 
 use super::flags::Origin;
 use super::into_cluster::{self, IntoClusterFlags, Options};
@@ -80,25 +81,19 @@ impl Restore {
         let restored = progress::during("restoring", || restore.run_to(Some(&point)));
         let restored = restored.map_err(failed)?;
 
-        let mut object = Entry { revision, ..last }.json();
-        object["restored_revision"] = restored.revision.into();
-        object["restored_cluster_id"] = format!("{:x}", restored.cluster).into();
-        if let Some(mark) = v2.filter(|mark| mark.index > 0) {
-            object["v2_index"] = mark.index.into();
-        }
-        if !restored.unknown_leases.is_empty() {
-            object["unknown_leases"] =
-                restored.unknown_leases.iter().copied().map(report_lease).collect();
-        }
-        if !restored.warnings.is_empty() {
-            restored.warnings.iter().for_each(|warning| note(format!("warning: {warning}")));
-            object["warnings"] = restored.warnings.clone().into();
-        }
-        if last < wanted {
-            object["lost"] = report_loss(&last, &wanted);
-        }
+        let unknown_leases = restored.unknown_leases.iter().copied().map(report_lease).collect();
+        let warnings = restored.warnings.clone();
+        warnings.iter().for_each(|warning| note(format!("warning: {warning}")));
+        let report = Restored {
+            backup: Backup { warnings, ..Entry { revision, ..last }.description() },
+            restored_revision: restored.revision,
+            restored_cluster_id: format!("{:x}", restored.cluster),
+            v2_index: v2.map(|mark| mark.index).filter(|index| *index > 0),
+            unknown_leases,
+            lost: report_loss(&last, &wanted),
+        };
         Ok(context.printer.line(&match context.printer.format {
-            Format::Json => object.to_string(),
+            Format::Json => json!(report).to_string(),
             _ => format!(
                 "{}from {last} of timeline {}",
                 self.member.summary(&restored),
@@ -117,13 +112,18 @@ fn default_member_flags() -> MemberFlags {
     MemberFlags::from_arg_matches(&matches).expect("no member flag is required")
 }
 
-/// Reports the revisions lost by restoring `used` instead of `wanted`.
-pub fn report_loss(used: &Entry, wanted: &Entry) -> Value {
-    let (after, until, since, till) = (used.revision, wanted.revision, used.time(), wanted.time());
+/// Warns of the revisions that are lost if `used` is older than `wanted`.
+pub fn report_loss(used: &Entry, wanted: &Entry) -> Option<Loss> {
+    if used >= wanted {
+        return None;
+    }
+    let (after_revision, after_time) = (used.revision, used.time());
+    let (to_revision, to_time) = (wanted.revision, wanted.time());
     note(format!(
-        "warning: lost all changes after revision {after} ({since}) up to revision {until} ({till})"
+        "warning: lost all changes after revision {after_revision} ({after_time}) up to revision {to_revision} \
+         ({to_time})"
     ));
-    json!({ "after_revision": after, "to_revision": until, "after_time": since, "to_time": till })
+    Some(Loss { after_revision, to_revision, after_time, to_time })
 }
 
 /// Warns that a lease's TTL is unknown and a default is used.

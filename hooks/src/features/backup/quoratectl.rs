@@ -245,7 +245,7 @@ impl<'a> Quoratectl<'a> {
         command.args(["--initial-advertise-peer-urls", peer_url, "--initial-cluster-token", token]);
         command.args(["--bump-revision", &bump.to_string(), "--mark-compacted"]);
         match parse(&self.run(command, TRANSFER_MAX)?)? {
-            Restored { backup, lost: None } => Ok(backup),
+            Restored { backup, lost: None, .. } => Ok(backup),
             Restored { backup: Backup { id, time, .. }, .. } => {
                 Err(QuoratectlError::Damaged { id, time })
             }

@@ -5,7 +5,6 @@ use std::fmt;
 use chrono::{DateTime, NaiveDateTime, SecondsFormat, Utc};
 use json_types::quoratectl::Backup;
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
 
 use super::encoding::Encoding;
 use crate::support::size::size;
@@ -114,8 +113,8 @@ impl Entry {
     }
 
     /// The backup's description for JSON output.
-    pub fn json(&self) -> Value {
-        let backup = Backup {
+    pub fn description(&self) -> Backup {
+        Backup {
             id: format!("{:016x}", self.id),
             kind: self.kind().to_owned(),
             cluster_id: format!("{:x}", self.line.cluster),
@@ -123,12 +122,10 @@ impl Entry {
             revision: self.revision.cast_unsigned(),
             time: self.time(),
             bytes: self.bytes,
+            compressed: !self.encoding.is_plain(),
             encrypted: self.encoding.is_encrypted(),
             warnings: Vec::new(),
-        };
-        let mut object = json!(backup);
-        object["compressed"] = Value::Bool(!self.encoding.is_plain());
-        object
+        }
     }
 }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use base64::prelude::{BASE64_STANDARD, Engine};
-use serde_json::{Value, json};
+use json_types::quoratectl::CountedKeys;
 
 use crate::model::quote::quoted;
 
@@ -54,10 +54,10 @@ impl KeyList {
         lines
     }
 
-    /// The keys are in Base64, as in the JSON of `get`.
-    pub fn json(&self) -> Value {
-        let keys: Vec<String> = self.listed.iter().map(|key| BASE64_STANDARD.encode(key)).collect();
-        json!({ "count": self.count, "keys": keys })
+    /// The list for JSON output.
+    pub fn description(&self) -> CountedKeys {
+        let keys = self.listed.iter().map(|key| BASE64_STANDARD.encode(key)).collect();
+        CountedKeys { count: self.count, keys }
     }
 }
 

@@ -57,7 +57,7 @@ pub async fn run(
     if expected != Some(last.line.cluster) {
         check_origin(&session, options, cluster_id, last.line.cluster).await?;
     }
-    let lost = (last < wanted).then(|| report_loss(&last, &wanted));
+    let lost = report_loss(&last, &wanted);
     let revision = download.selection.revision.unwrap_or(last.revision);
     let (_, earlier_leases) = download.earlier_leases(&catalog, &last).await.unwrap_or_default();
     let increments = increments.path().map_err(Error::from)?;
@@ -114,7 +114,7 @@ async fn apply(
         result = Writer::new(session, keys, plan, options, &mut outcome).run().await;
     }
     printer.line(&if is_json {
-        report.json(&outcome).to_string()
+        serde_json::json!(report.description(&outcome)).to_string()
     } else {
         report.outcome_text(&outcome, result.is_ok())
     })?;

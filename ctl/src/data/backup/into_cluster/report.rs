@@ -1,7 +1,7 @@
 //! The plan and its outcome, as text and as JSON. Values are never shown, because they may be secrets.
 
 use backup::stores::Entry;
-use serde_json::{Value, json};
+use json_types::quoratectl::{KeyPlan, Loss, RestoredKeys, UnwrittenKeys};
 
 use super::ClusterState;
 use super::backup_keys::Deletion;
@@ -19,7 +19,7 @@ pub struct Report<'a> {
     /// The backup that was read, with the restored revision in place of its own.
     pub backup: Entry,
     /// The revisions that were passed over because a later backup is damaged.
-    pub lost: Option<Value>,
+    pub lost: Option<Loss>,
     /// Shown if no key is missing, which suggests that the backup is too recent.
     pub last_deletion: Option<Deletion>,
     /// The cluster just before the comparison.
@@ -82,29 +82,29 @@ impl Report<'_> {
     }
 
     /// The fields of `backup list`, the plan and the outcome.
-    pub fn json(&self, outcome: &Outcome) -> Value {
-        let (mut object, plan) = (self.backup.json(), self.plan);
-        object["target_cluster_id"] = format!("{:x}", self.cluster.id).into();
-        object["dry_run"] = self.options.is_dry_run.into();
-        object["plan"] = json!({
-            "missing": plan.missing.json(),
-            "changed": plan.changed.json(),
-            "lease_expired": plan.expired.json(),
-            "same": plan.same,
-            "only_in_cluster": plan.only_in_cluster,
-            "to_write": plan.write_count(),
-            "to_write_with_expired_lease": plan.revived,
-        });
-        object["written"] = outcome.written.into();
-        object["not_written"] = json!({
-            "changed": outcome.conflicts.json(),
-            "lease_expired": outcome.expired.json(),
-            "too_large": outcome.too_large.json(),
-        });
-        if let Some(lost) = &self.lost {
-            object["lost"] = lost.clone();
+    pub fn description(&self, outcome: &Outcome) -> RestoredKeys {
+        let plan = self.plan;
+        RestoredKeys {
+            backup: self.backup.description(),
+            target_cluster_id: format!("{:x}", self.cluster.id),
+            dry_run: self.options.is_dry_run,
+            plan: KeyPlan {
+                missing: plan.missing.description(),
+                changed: plan.changed.description(),
+                lease_expired: plan.expired.description(),
+                same: plan.same,
+                only_in_cluster: plan.only_in_cluster,
+                to_write: plan.write_count(),
+                to_write_with_expired_lease: plan.revived,
+            },
+            written: outcome.written,
+            not_written: UnwrittenKeys {
+                changed: outcome.conflicts.description(),
+                lease_expired: outcome.expired.description(),
+                too_large: outcome.too_large.description(),
+            },
+            lost: self.lost.clone(),
         }
-        object
     }
 
     /// Fails unless every planned key was written, or none was to be. `result` is the writer's.
