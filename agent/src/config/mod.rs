@@ -9,7 +9,6 @@
 
 mod audit;
 mod auth;
-mod auth_error;
 mod bitnami;
 mod boot;
 mod bootstrap;

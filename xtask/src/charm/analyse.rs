@@ -7,8 +7,7 @@ use std::{fs, io};
 
 use anyhow::{Context, Result, bail};
 
-use super::quiet::quiet;
-use crate::step::{self, on_path, target_dir};
+use crate::step::{self, on_path, quiet, target_dir};
 
 /// Seconds pip waits for the index to answer.
 const INDEX_TIMEOUT_S: &str = "20";

@@ -9,10 +9,9 @@ use std::process::Command;
 use anyhow::{Context, Result, bail};
 use clap::ValueEnum;
 
-use super::quiet::quiet;
 use super::retarget::retarget;
 use crate::pgo;
-use crate::step::{cargo, must, on_path, root, target_dir};
+use crate::step::{cargo, must, on_path, quiet, root, target_dir};
 
 /// How to build.
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]

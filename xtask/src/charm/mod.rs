@@ -6,7 +6,6 @@ mod build;
 mod descriptors;
 mod plan;
 pub(crate) mod portable;
-mod quiet;
 mod released;
 mod retarget;
 #[cfg(test)]

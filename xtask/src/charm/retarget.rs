@@ -116,7 +116,7 @@ mod tests {
 
     use super::*;
     use crate::charm::portable::check;
-    use crate::charm::quiet::quiet;
+    use crate::step::quiet;
 
     /// Links `main` against a stand-in for a newer libm that has `symbols`. The program then runs
     /// with the machine's own libm, which lacks that version, as an older base would.

@@ -3,9 +3,8 @@
 use std::fmt::Write;
 use std::path::PathBuf;
 
-use super::host::Host;
 use super::mounts::Mounts;
-use super::service::{AbandonReason, Phase, Service};
+use super::service::{AbandonReason, Host, Phase, Service};
 use super::services::Services;
 use crate::wire::Answer;
 

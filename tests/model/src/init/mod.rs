@@ -6,7 +6,6 @@
 mod conditions;
 pub(crate) mod control;
 mod environment;
-mod host;
 mod manager;
 mod mounts;
 mod process;

@@ -10,7 +10,7 @@ use rustix::process::{Pid, Signal, kill_process, kill_process_group};
 
 use super::conditions::{self, Kind};
 use super::environment::{specifiers, variables};
-use super::host::Host;
+use super::mounts::Mounts;
 use super::process::{EXIT_EXEC, EXIT_NAMESPACE, Owner};
 use super::unit_file::UnitFile;
 
@@ -22,6 +22,15 @@ const DEFAULT_LIMIT_INTERVAL: Duration = Duration::from_secs(10);
 const DEFAULT_LIMIT_BURST: usize = 5;
 /// How long a mount unit waits for its disk.
 const DISK_TIMEOUT: Duration = Duration::from_secs(90);
+
+/// The machine state that services see.
+#[derive(Debug)]
+pub(super) struct Host {
+    /// The machine's only address.
+    pub address: String,
+    /// The machine's mounts.
+    pub mounts: Mounts,
+}
 
 /// A service's state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
