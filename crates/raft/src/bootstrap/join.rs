@@ -2,9 +2,11 @@
 //! responses. A self-managing member contacts its seeds. Any other member only verifies that no cluster exists
 //! before it bootstraps one ([`crate::bootstrap::new_cluster`]).
 //!
-//! Every start mode runs the same loop. A round gathers facts, decides and executes.
+//! Every start mode runs the same loop. A round gathers facts, decides and executes. Before that, a self-managing
+//! member undoes what an interrupted start has left in its directory, which depends on no peer.
 //!
 //! - [`mod@policy`]: the start mode and its limits.
+//! - [`mod@repair`]: undoing an interrupted start.
 //! - [`directory`]: the state of the data directory, a pure function of its contents.
 //! - [`mod@decide`]: the next action, a pure function of that state and the peers' responses.
 //! - [`mod@probe`]: querying the seeds and sending the join request.
@@ -29,6 +31,7 @@ mod policy;
 mod probe;
 mod quarantine;
 mod recovering;
+mod repair;
 mod requesting;
 mod restoring;
 mod space;
@@ -43,7 +46,7 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use host::task::blocking;
 use rand::RngExt;
-use storage::{DataDir, DataDirError, Incarnation, MembershipStatus};
+use storage::{DataDir, DataDirError, Incarnation};
 use store::MemberId;
 use tokio::sync::watch;
 use tokio::time::Instant;
@@ -56,6 +59,7 @@ use self::decide::{advice, decide, decide_plain};
 use self::long_wait::{DEFERRED_FOR, LongWait, STUCK_AFTER};
 pub(crate) use self::monitor::BootMonitor;
 use self::policy::{StartMode, StartPolicy};
+use self::repair::Repair;
 use crate::bootstrap::config::Config;
 use crate::bootstrap::new_cluster::InitialClusterBootstrap;
 use crate::bootstrap::recovery;
@@ -288,21 +292,9 @@ impl JoinProcedure<'_> {
             let inputs = self.gather_plain(&directory).await?;
             return self.execute_plain(decide_plain(inputs), &directory).await;
         }
-        if blocking(|| recovery::is_placeholder(&directory))? {
-            return self.archive(directory);
-        }
-        let has_member = directory
-            .identity()
-            .is_some_and(|identity| identity.standing == MembershipStatus::Member);
-        if !has_member && let Some(archive) = blocking(|| directory.unreplaced_archive())? {
-            tracing::warn!(archive = %archive.display(), "restoring archived data, because the replacement member never received any data");
-            blocking(|| directory.restore_archive(&archive))?;
+        let Repair::Ready(directory) = self.repair(directory)? else {
             return Ok(RoundOutcome::AtOnce);
-        }
-        if directory.identity().is_none() {
-            // What an interrupted restore has left would take the disk space of the data.
-            blocking(|| directory.clear_scratch())?;
-        }
+        };
         let facts = self.gather(&directory, false).await?;
         let inputs = facts.situation(self.config);
         let action = decide(&inputs);
