@@ -52,6 +52,19 @@ impl CallError {
         }
     }
 
+    /// Whether the server answered with the etcd error `known`. etcd's API identifies its errors by their texts.
+    pub fn is(&self, known: &api::Error) -> bool {
+        matches!(self, Self::Status { message, .. } if message == known.text())
+    }
+
+    /// Whether a request exceeded the size limit of the member, of its gRPC server or of the client. gRPC's error has no
+    /// code of its own.
+    pub fn is_too_large(&self) -> bool {
+        let exceeds_grpc_limit =
+            matches!(self, Self::Status { message, .. } if message.contains("larger than max"));
+        exceeds_grpc_limit || self.is(&api::Error::RequestTooLarge)
+    }
+
     /// Whether the connection itself is in doubt, so that calling again at once would only spin.
     pub fn is_transport(&self) -> bool {
         matches!(self, Self::Transport(_))

@@ -94,7 +94,7 @@ async fn create_root(session: &Session, no_password: bool) -> Result<(), Failure
     let request =
         AuthUserAddRequest { name: ROOT.into(), password, options, hashed_password: String::new() };
     match session.ask(&request).await {
-        Err(error) if is(&error, &Error::UserAlreadyExist) => Err(Failure::Other(
+        Err(error) if error.is(&Error::UserAlreadyExist) => Err(Failure::Other(
             "the user root already exists; to keep it, run auth enable without --create-root"
                 .into(),
         )),
@@ -105,7 +105,7 @@ async fn create_root(session: &Session, no_password: bool) -> Result<(), Failure
 /// Checks that the member takes the certificate as the user root, which no request reveals beforehand.
 async fn check_root_access(session: &Session) -> Result<(), Failure> {
     match session.ask(&AuthUserListRequest {}).await {
-        Err(error) if is(&error, &Error::UserEmpty) => Err(Failure::Other(
+        Err(error) if error.is(&Error::UserEmpty) => Err(Failure::Other(
             "root cannot log in, because the member ignores client certificates; restart the \
              members with TLS and --client-cert-auth"
                 .into(),
@@ -117,19 +117,15 @@ async fn check_root_access(session: &Session) -> Result<(), Failure> {
 /// Enables authentication. If the `root` user lacks the `root` role, creates and grants the role first.
 async fn enable(session: &Session) -> Result<(), CallError> {
     match session.ask(&AuthEnableRequest {}).await {
-        Err(error) if is(&error, &Error::RootRoleNotExist) => {}
+        Err(error) if error.is(&Error::RootRoleNotExist) => {}
         outcome => return outcome.map(drop),
     }
     match session.ask(&AuthRoleAddRequest { name: ROOT.into() }).await {
-        Err(error) if !is(&error, &Error::RoleAlreadyExist) => return Err(error),
+        Err(error) if !error.is(&Error::RoleAlreadyExist) => return Err(error),
         _ => {}
     }
     session.ask(&AuthUserGrantRoleRequest { user: ROOT.into(), role: ROOT.into() }).await?;
     session.ask(&AuthEnableRequest {}).await.map(drop)
-}
-
-fn is(error: &CallError, known: &Error) -> bool {
-    matches!(error, CallError::Status { message, .. } if message == known.text())
 }
 
 async fn status(context: &mut Context) -> Result<(), Failure> {

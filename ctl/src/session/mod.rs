@@ -47,11 +47,7 @@ impl Session {
     /// When the credentials are rejected or no endpoint responds.
     pub async fn login(&self, (name, password): &Login, within: Duration) -> Result<(), Failure> {
         match self.client.login(name, password, within).await {
-            Err(CallError::Status { message, .. })
-                if message == api::Error::AuthNotEnabled.text() =>
-            {
-                Ok(())
-            }
+            Err(error) if error.is(&api::Error::AuthNotEnabled) => Ok(()),
             // `--user "$NAME:$PASSWORD"` with unset variables: etcdctl does not log in, and a certificate may suffice.
             Err(CallError::Status { .. }) if name.is_empty() || password.is_empty() => {
                 warn("the user name or password is empty; continuing without a login");

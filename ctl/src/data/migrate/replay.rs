@@ -15,7 +15,7 @@ use tokio::time::{Instant, timeout_at};
 use super::large;
 use super::leases::Leases;
 use super::revision::{ANY_ORDER_MAX, Revision, any_order, any_order_count, is_put};
-use super::side::{AttemptError, ClusterClient, START_OVER, ZERO, is, is_too_large};
+use super::side::{AttemptError, ClusterClient, START_OVER, ZERO};
 use crate::model::failure::plain;
 use crate::session::watcher::{Watcher, reason};
 
@@ -221,7 +221,7 @@ fn tally(
                 }
                 reached = reached.max(answer.message.header.unwrap_or_default().revision);
             }
-            Err(error) if is(&error, &Error::FutureRevision) => {}
+            Err(error) if error.is(&Error::FutureRevision) => {}
             Err(error) => return Err(refused(target, &error)),
         }
     }
@@ -238,11 +238,11 @@ fn has_written(response: &TxnResponse) -> bool {
 
 fn refused(target: &ClusterClient, error: &CallError) -> AttemptError {
     let text = plain(error);
-    let flag = if is(error, &Error::TooManyOps) {
+    let flag = if error.is(&Error::TooManyOps) {
         "--max-txn-ops"
-    } else if is_too_large(error) {
+    } else if error.is_too_large() {
         "--max-request-bytes"
-    } else if is(error, &Error::LeaseNotFound) {
+    } else if error.is(&Error::LeaseNotFound) {
         return AttemptError::Retry("a lease has expired on the target".into());
     } else {
         return target.stop(error);

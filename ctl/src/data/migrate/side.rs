@@ -7,7 +7,7 @@ use api::etcdserverpb::{RangeRequest, ResponseHeader};
 use bytes::Bytes;
 use client::{CallError, MIGRATION_ROLE, Request};
 
-use crate::model::failure::{Failure, cause, explained, plain};
+use crate::model::failure::{Failure, cause, explained};
 use crate::session::Session;
 use crate::session::target::Target;
 
@@ -126,7 +126,7 @@ impl ClusterClient {
     ) -> Result<Option<R::Response>, AttemptError> {
         match self.session.ask(request).await {
             Ok(answer) => Ok(Some(answer.message)),
-            Err(error) if is(&error, &expected) => Ok(None),
+            Err(error) if error.is(&expected) => Ok(None),
             Err(error) => Err(self.stop(&error)),
         }
     }
@@ -136,7 +136,7 @@ impl ClusterClient {
         let passing = [Error::TooManyRequests, Error::AuthOldRevision, Error::NotProposed];
         let is_lasting =
             matches!(error, CallError::Status { code, .. } if !TRANSIENT_CODES.contains(code));
-        if is_lasting && !passing.iter().any(|known| is(error, known)) {
+        if is_lasting && !passing.iter().any(|known| error.is(known)) {
             return AttemptError::fatal(format!("{}: {}", self.name, explained(error)));
         }
         AttemptError::Retry(format!("{} is unreachable: {}", self.name, cause(error)))
@@ -156,14 +156,4 @@ pub fn probe(revision: i64) -> RangeRequest {
 /// The smallest key greater than `key`.
 pub fn successor(key: &[u8]) -> Bytes {
     [key, &ZERO].concat().into()
-}
-
-/// Whether a request failed with the etcd error `known`.
-pub fn is(error: &CallError, known: &Error) -> bool {
-    matches!(error, CallError::Status { message, .. } if message == known.text())
-}
-
-/// Whether a request exceeded the size limit of the member or of gRPC, whose error has no code of its own.
-pub fn is_too_large(error: &CallError) -> bool {
-    is(error, &Error::RequestTooLarge) || plain(error).contains("larger than max")
 }

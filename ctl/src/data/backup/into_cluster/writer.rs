@@ -167,7 +167,7 @@ impl<'a> Writer<'a> {
                 UNKNOWN_LEASE_TTL_S
             });
             match self.session.ask(&LeaseGrantRequest { id, ttl }).await {
-                Err(error) if !is(&error, &Known::LeaseExist) => Err(error),
+                Err(error) if !error.is(&Known::LeaseExist) => Err(error),
                 _ => Ok(()),
             }
         });
@@ -227,19 +227,9 @@ async fn send(session: &Session, puts: &[GuardedPut]) -> Result<Option<Rejection
     };
     match session.ask(&request).await {
         Ok(answer) => Ok((!answer.message.succeeded).then_some(Rejection::Conflict)),
-        Err(error) if is(&error, &Known::LeaseNotFound) => Ok(Some(Rejection::LeaseNotFound)),
-        Err(error) if is(&error, &Known::TooManyOps) => Ok(Some(Rejection::TooManyOps)),
-        Err(error) if is_too_large(&error) => Ok(Some(Rejection::TooLarge)),
+        Err(error) if error.is(&Known::LeaseNotFound) => Ok(Some(Rejection::LeaseNotFound)),
+        Err(error) if error.is(&Known::TooManyOps) => Ok(Some(Rejection::TooManyOps)),
+        Err(error) if error.is_too_large() => Ok(Some(Rejection::TooLarge)),
         Err(error) => Err(error),
     }
-}
-
-/// The limit may be the member's own, that of its gRPC server, or this client's.
-fn is_too_large(error: &CallError) -> bool {
-    is(error, &Known::RequestTooLarge)
-        || matches!(error, CallError::Status { message, .. } if message.contains("message larger than max"))
-}
-
-fn is(error: &CallError, known: &Known) -> bool {
-    matches!(error, CallError::Status { message, .. } if message == known.text())
 }
