@@ -181,11 +181,9 @@ impl TlsFlagReader<'_, '_> {
     ) -> Result<Option<Side>, ConfigError> {
         let has_tls_url = urls(listening).any(Url::speaks_tls);
         let pair = self.pair(names.cert, names.key, has_tls_url || names.connects)?;
-        let outgoing = self.pair(
-            names.outgoing_cert,
-            names.outgoing_key,
-            has_tls_url || pair.is_some() && names.connects,
-        )?;
+        let connects_with_pair = names.connects && pair.is_some();
+        let outgoing =
+            self.pair(names.outgoing_cert, names.outgoing_key, has_tls_url || connects_with_pair)?;
         let old_ca = self.get.path(names.old_ca)?;
         let names_users = self.get.bool(names.auth)? || old_ca.is_some();
         if old_ca.is_some() && !self.get.bool(names.auth)? {
@@ -211,8 +209,8 @@ impl TlsFlagReader<'_, '_> {
         }
         let checks_origin = !self.get.bool("peer-skip-client-san-verification")?;
         let is_cert_optional = names.optional.map_or(Ok(false), |flag| self.get.bool(flag))?;
-        let is_required =
-            has_tls_url || names.connects && (shown.is_some() || trusted_ca.is_some());
+        let connects_with_tls = names.connects && (shown.is_some() || trusted_ca.is_some());
+        let is_required = has_tls_url || connects_with_tls;
         Ok(Some(Side {
             shown,
             outgoing,

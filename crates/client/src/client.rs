@@ -191,10 +191,13 @@ impl Client {
         if is_rate_refusal(error) {
             return false;
         }
+        if self.is_learner_rejection(error) {
+            return true;
+        }
         // etcd's client repeats these writes too. At worst, a lease that nobody knows of expires unused.
         let is_repeatable = self.channels.len() > 1
             && matches!(method, Method::LeaseGrant | Method::LeaseRevoke | Method::Alarm);
-        (reads || is_repeatable) && is_transient(error) || self.is_learner_rejection(error)
+        (reads || is_repeatable) && is_transient(error)
     }
 
     /// Whether `error` reports outdated credentials, and the call can now be sent with current ones.

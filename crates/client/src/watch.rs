@@ -23,7 +23,8 @@ pub fn advance(request: &mut WatchCreateRequest, response: &WatchResponse) {
     let delivered = match response.events.last().and_then(|event| event.kv.as_ref()) {
         Some(pair) => pair.mod_revision,
         // The header has the store's revision, and earlier events may still be undelivered.
-        None if response.canceled || response.created && request.start_revision != 0 => return,
+        None if response.canceled => return,
+        None if response.created && request.start_revision != 0 => return,
         // The creation of a watch at the current revision, or a progress notification.
         None => response.header.as_ref().map_or(0, |header| header.revision),
     };

@@ -48,7 +48,8 @@ fn part(text: &str) -> Option<(i64, &str)> {
 /// Whole part in integers, so that no nanosecond is lost to rounding; only the fraction floats.
 fn scaled(number: &str, scale: f64) -> Option<i64> {
     let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
-    if whole.is_empty() && fraction.is_empty() || fraction.contains('.') {
+    let has_no_digits = whole.is_empty() && fraction.is_empty();
+    if has_no_digits || fraction.contains('.') {
         return None;
     }
     let whole: i64 = if whole.is_empty() { 0 } else { whole.parse().ok()? };

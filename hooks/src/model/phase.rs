@@ -106,9 +106,9 @@ pub fn next(
 ) -> PhaseStep {
     let stay = |announced_since_s| PhaseStep { phase: current, announced_since_s };
     let is_down = target < current;
-    if current == target
-        || !confirmed.all(|unit| unit.phase == current || is_down && unit.has_no_certificate)
-    {
+    let is_ready =
+        |unit: ConfirmedPhase| unit.phase == current || (is_down && unit.has_no_certificate);
+    if current == target || !confirmed.all(is_ready) {
         return stay(None);
     }
     let since_s = announced_since_s.unwrap_or(now_s);

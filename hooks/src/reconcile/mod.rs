@@ -131,8 +131,8 @@ fn round(
         outcome.problem = outcome.problem.take().or(endpoints::open_port(unit, port)?);
     }
     publish(unit, &facts, &plan, &outcome, &tls)?;
-    let has_advanced =
-        outcome.settings.is_some() && (is_settled && tls.is_changed || auth.is_changed);
+    let has_tls_advanced = is_settled && tls.is_changed;
+    let has_advanced = outcome.settings.is_some() && (has_tls_advanced || auth.is_changed);
     Ok((tls, has_advanced || data::wait_for_storage(unit, &facts)?))
 }
 

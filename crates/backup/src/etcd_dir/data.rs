@@ -127,7 +127,9 @@ fn read_raft_snapshot(
     // even when it restores a snapshot without a storage version.
     let is_unneeded = mark.members.is_some()
         && (database.storage_version()?.is_some() || restored::members(log).is_some());
-    if mark.index == 0 || is_unneeded && !exists(&path)? {
+    let has_snapshot = mark.index > 0;
+    let is_omitted = has_snapshot && is_unneeded && !exists(&path)?;
+    if !has_snapshot || is_omitted {
         return Ok((mark.members.clone().unwrap_or_default(), V2Store::default()));
     }
     let bytes = v2::read_snapshot(&path).map_err(|it| EtcdDirError::io("reading", &path, it))?;

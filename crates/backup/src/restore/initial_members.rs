@@ -142,7 +142,11 @@ fn checked(url: &str, flag: &'static str) -> Result<String, InitialClusterError>
     let port = place.rsplit_once(':').filter(|(host, _)| !host.is_empty()).map(|(_, port)| port);
     let is_place = !place.contains(['/', '?', '#', '@', ' '])
         && port.is_some_and(|port| port.parse::<u16>().is_ok());
-    if !SCHEMES.contains(&&*scheme) || !(is_place || is_file && !place.is_empty()) {
+    let is_socket_path = is_file && !place.is_empty();
+    if !SCHEMES.contains(&&*scheme) {
+        return Err(wrong());
+    }
+    if !is_place && !is_socket_path {
         return Err(wrong());
     }
     Ok(format!("{scheme}://{place}"))

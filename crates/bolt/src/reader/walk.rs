@@ -150,7 +150,7 @@ impl<'a> Walk<'a> {
     /// Checks that `key` is in order after the previous key, and remembers it.
     fn accept(&mut self, key: &[u8], is_childs: bool) -> Result<(), ReadError> {
         let floor = self.floor.as_slice();
-        if key < floor || key == floor && !self.floor_is_childs {
+        if key < floor || (key == floor && !self.floor_is_childs) {
             let page = self.levels.last().expect("the key is in a page").run.id;
             return Err(self.reader.damaged(page, "keys are not in order"));
         }

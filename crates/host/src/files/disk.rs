@@ -67,11 +67,14 @@ impl Fs for Disk {
 
 /// The free bytes that files may grow by. Some FUSE and network file systems report no size at all.
 fn usable_bytes(disk_bytes: u64, free_bytes: u64, is_copy_on_write: bool) -> u64 {
-    match (disk_bytes, is_copy_on_write) {
-        (0, _) => u64::MAX,
-        (_, true) => free_bytes.saturating_sub((disk_bytes / MARGIN_DIVISOR).min(MARGIN_BYTES_MAX)),
-        (_, false) => free_bytes,
+    if disk_bytes == 0 {
+        return u64::MAX;
     }
+    if is_copy_on_write {
+        let margin_bytes = (disk_bytes / MARGIN_DIVISOR).min(MARGIN_BYTES_MAX);
+        return free_bytes.saturating_sub(margin_bytes);
+    }
+    free_bytes
 }
 
 struct DiskFile {

@@ -125,16 +125,27 @@ fn has_password(user: &User) -> bool {
 }
 
 fn passwords(wanted: &State, found: &State, keeps: bool) -> Vec<AuthUserChangePasswordRequest> {
-    let changed = wanted.users.iter().filter(|(name, user)| {
-        has_password(user)
-            && found.users.get(*name).is_none_or(|it| !keeps && it.password != user.password)
-    });
+    let changed = wanted
+        .users
+        .iter()
+        .filter(|(name, user)| must_set_password(user, found.users.get(*name), keeps));
     let requests = changed.map(|(name, user)| AuthUserChangePasswordRequest {
         name: name.clone(),
         password: String::new(),
         hashed_password: BASE64_STANDARD.encode(&user.password),
     });
     requests.collect()
+}
+
+/// Whether the target gets the password hash of the source's user.
+fn must_set_password(in_source: &User, in_target: Option<&User>, keeps_passwords: bool) -> bool {
+    if !has_password(in_source) {
+        return false;
+    }
+    let Some(in_target) = in_target else {
+        return true;
+    };
+    !keeps_passwords && in_target.password != in_source.password
 }
 
 /// Fails if password hashes must be set on a target older than 3.5: etcd 3.4 would ignore the hash and set an empty

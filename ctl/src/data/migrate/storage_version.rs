@@ -23,7 +23,9 @@ pub fn set(data_dir: &Path, version: &str, is_forced: bool) -> Result<String, Fa
     let wanted = wanted.ok_or_else(|| {
         wrong(format!("--target-version must be X.Y, such as 3.6, not {version:?}"))
     })?;
-    if wanted < oldest || wanted > Version::own() && !is_forced {
+    let is_too_old = wanted < oldest;
+    let is_too_new = wanted > Version::own() && !is_forced;
+    if is_too_old || is_too_new {
         return Err(wrong(format!(
             "--target-version must be between 3.5 and {}, not {version}",
             Version::own().short()
@@ -59,7 +61,9 @@ pub fn set(data_dir: &Path, version: &str, is_forced: bool) -> Result<String, Fa
         return Ok(format!("the storage version is already {version}"));
     }
     let cluster = value(&reader, "cluster", "clusterVersion")?.and_then(|it| Version::parse(&it));
-    if wanted < found && cluster.is_none_or(|cluster| cluster > wanted) && !is_forced {
+    let is_downgrade = wanted < found;
+    let has_cluster_downgraded = cluster.is_some_and(|cluster| cluster <= wanted);
+    if is_downgrade && !has_cluster_downgraded && !is_forced {
         return Err(failed(format!(
             "the WAL may contain entries that etcd {version} does not support (run `downgrade enable \
              {version}` on the cluster first, or pass --force)"

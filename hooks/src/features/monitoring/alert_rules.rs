@@ -67,7 +67,9 @@ fn limited(expression: &str, matchers: &str) -> String {
         let (word, after) = rest.split_at(rest.find(|c| !is_word(c)).unwrap_or(rest.len()));
         limited.push_str(word);
         rest = after;
-        if METRICS.iter().any(|name| word == *name || name.ends_with('_') && word.starts_with(name))
+        if METRICS
+            .iter()
+            .any(|name| word == *name || (name.ends_with('_') && word.starts_with(name)))
         {
             let others = rest.strip_prefix('{');
             limited.push_str(&format!("{{{matchers}{}", if others.is_some() { "," } else { "}" }));

@@ -87,13 +87,12 @@ pub fn due(
         };
         // A pending CSR is not replaced by an identical one.
         let is_answered = active.is_some_and(|active| active.key == request.key);
-        let is_due_for_replacement = is_answered
-            && active.is_some_and(|active| now_s >= active.renew_at_s())
-            || store.is_renewal_asked;
-        let is_other = request.issuer != issuer
-            || request.names != *names
-            || !is_answered && request.kind != issuer.key_kind();
-        is_other || is_due_for_replacement
+        let is_renewal_due =
+            is_answered && active.is_some_and(|active| now_s >= active.renew_at_s());
+        let is_pending_with_other_key = !is_answered && request.kind != issuer.key_kind();
+        let is_other =
+            request.issuer != issuer || request.names != *names || is_pending_with_other_key;
+        is_other || is_renewal_due || store.is_renewal_asked
     };
     chosen(needs, is_due)
 }

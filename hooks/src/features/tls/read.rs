@@ -40,9 +40,9 @@ pub(super) fn read<'a>(
         && !is_set("auth")
         && ids.is_empty();
     // An invalid option never turns TLS off, also on a unit that has no last good options or older ones.
-    let is_own_wanted = options.is_some_and(|options| options.is_tls)
-        || AppDatabag::read(&peer.app).phase.accepts_tls()
-            && (is_set("tls") || is_needed_by_leader);
+    let is_on = AppDatabag::read(&peer.app).phase.accepts_tls();
+    let must_stay_on = is_on && (is_set("tls") || is_needed_by_leader);
+    let is_own_wanted = options.is_some_and(|options| options.is_tls) || must_stay_on;
     let provider_state = match &provider {
         Some(_) if store.is_provided() => ProviderState::Issuing,
         Some(provider) => provider.provider_state(),

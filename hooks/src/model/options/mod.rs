@@ -181,7 +181,7 @@ fn extra_args(text: &str) -> Result<Vec<String>, OptionError> {
         return Err(OptionError::ExtraArgsTooLong { bytes: text.len() });
     }
     // systemd splits the arguments at spaces and would interpret these characters.
-    let is_bad = |c: &char| c.is_control() && !c.is_whitespace() || "'\"\\$`".contains(*c);
+    let is_bad = |c: &char| (c.is_control() && !c.is_whitespace()) || "'\"\\$`".contains(*c);
     if let Some(bad) = text.chars().find(is_bad) {
         return Err(OptionError::SpecialCharacter { character: bad });
     }

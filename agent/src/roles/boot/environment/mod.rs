@@ -113,9 +113,8 @@ impl Container {
     fn expand(&mut self) -> Result<(), ExpandError> {
         let given = self.variables.clone();
         let expand = |setting: &str, text: &mut String| {
-            if EXPANDED.contains(&setting)
-                || setting.starts_with("ETCD_") && setting.ends_with("_URLS")
-            {
+            let is_url_variable = setting.starts_with("ETCD_") && setting.ends_with("_URLS");
+            if EXPANDED.contains(&setting) || is_url_variable {
                 *text = expand::expand(text, &|name| pod::value(name, &given))
                     .map_err(|cause| ExpandError { text: text.clone(), cause })?;
             }

@@ -95,9 +95,13 @@ impl BackupFile {
         // etcd keeps the bucket of a snapshot that it was restored from, and never updates it. Using that copy would
         // bring back deleted keys and old passwords.
         let Some((header, applied_index)) = self.stored_v2_header()? else { return Ok(None) };
-        let is_outdated = self.reader().has_commits()
-            || applied_index.is_some() && applied_index != self.applied_index()?;
-        Ok((!is_outdated).then_some(header))
+        if self.reader().has_commits() {
+            return Ok(None);
+        }
+        if applied_index.is_some() && applied_index != self.applied_index()? {
+            return Ok(None);
+        }
+        Ok(Some(header))
     }
 
     /// Reads the v2 data into memory; `None` if etcd or an earlier release wrote the file.

@@ -92,8 +92,8 @@ pub(crate) fn doubt_about_order(timelines: &[Summary]) -> Option<TimelineDoubt> 
     earlier.iter().rev().find_map(|other| {
         let (new, old) = (newest.number(), other.number());
         let has_same_data = newest.is_recovered_from(other) || newest.shares_keys_with(other);
-        let is_behind = newest.last.revision < other.last.revision
-            || newest.last.revision == other.last.revision && !has_same_data;
+        let is_tied_with_other_data = newest.last.revision == other.last.revision && !has_same_data;
+        let is_behind = newest.last.revision < other.last.revision || is_tied_with_other_data;
         // Once retention has deleted a timeline's first backup, its start is unknown.
         let start_ms = if other.first.sequence > 1 { i64::MIN } else { other.first.time_ms };
         let ran_beside = newest.cluster() != other.cluster()

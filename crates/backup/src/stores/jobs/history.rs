@@ -33,7 +33,7 @@ pub async fn read(
     stream.send(watch::create_frame(everything_from(after + 1)))?;
     let bar = progress::things(last.abs_diff(after), "revisions");
     let (mut seen, mut is_fragment) = (after, false);
-    while seen < last || seen == last && is_fragment {
+    while seen < last || (seen == last && is_fragment) {
         let response: WatchResponse = match cluster::next(&mut stream, SILENCE_MAX).await {
             Err(CallError::Late(_)) => return Ok(false),
             next => next?.ok_or(CallError::Reply("the watch stream ended"))?,

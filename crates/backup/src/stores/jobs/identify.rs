@@ -37,9 +37,11 @@ impl Samples {
             // A key that was deleted since, or created again, proves nothing.
             let Some(pair) = pair.filter(|pair| pair.create_revision <= taken) else { continue };
             let found = Change { is_deletion: false, pair };
-            if found.pair.create_revision != sample.create_revision
-                || found.pair.mod_revision <= taken && found.crc(0) != sample.crc
-            {
+            if found.pair.create_revision != sample.create_revision {
+                return Ok(false);
+            }
+            let is_unmodified = found.pair.mod_revision <= taken;
+            if is_unmodified && found.crc(0) != sample.crc {
                 return Ok(false);
             }
             has_any = true;

@@ -38,7 +38,11 @@ impl Store {
     pub(crate) fn hand_over(&self, owner: &Owner, data: &Path) -> Result<File, Error> {
         let mut file = File::open(data)?;
         let metadata = file.metadata()?;
-        if owner.owns(&metadata) || metadata.nlink() == 0 && owner.take(&file).is_ok() {
+        if owner.owns(&metadata) {
+            return Ok(file);
+        }
+        let is_unnamed = metadata.nlink() == 0;
+        if is_unnamed && owner.take(&file).is_ok() {
             return Ok(file);
         }
         let directory = self.directory().expect("only a directory has an owner");

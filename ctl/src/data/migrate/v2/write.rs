@@ -100,12 +100,8 @@ async fn roles(
 }
 
 async fn keys(to: &mut V2Api<'_>, wanted: &Contents, found: Contents) -> Result<(), AttemptError> {
-    let is_stale = |path: &str, key: &Key| match wanted.keys.get(path) {
-        Some(wanted) => wanted.value.is_some() != key.value.is_some(),
-        None => wanted.is_complete || !path.contains("/_"),
-    };
     let (stale, kept): (Vec<_>, Vec<_>) =
-        found.keys.into_iter().partition(|(path, key)| is_stale(path, key));
+        found.keys.into_iter().partition(|(path, key)| must_delete(path, key, wanted));
     let kept = std::collections::BTreeMap::from_iter(kept);
     let changed =
         wanted.keys.iter().filter(|(path, key)| kept.get(*path).is_none_or(|it| !it.is_like(key)));
@@ -117,8 +113,8 @@ async fn keys(to: &mut V2Api<'_>, wanted: &Contents, found: Contents) -> Result<
     }
     for (path, wanted) in &changed {
         // A listing omits hidden directories, so one may exist although it was not found.
-        let exists = kept.contains_key(*path)
-            || wanted.value.is_none() && path.contains("/_") && to.has_key(path).await?;
+        let is_hidden_directory = wanted.value.is_none() && is_hidden(path);
+        let exists = kept.contains_key(*path) || (is_hidden_directory && to.has_key(path).await?);
         let mut request = key(Method::PUT, path);
         request = match &wanted.value {
             Some(value) => request.field("value", value),
@@ -138,4 +134,22 @@ async fn keys(to: &mut V2Api<'_>, wanted: &Contents, found: Contents) -> Result<
         changed.len(),
         stale.len()
     ))?)
+}
+
+/// Whether the target's key at `path` must be deleted, with all keys below it, to match the `source`.
+fn must_delete(path: &str, in_target: &Key, source: &Contents) -> bool {
+    if let Some(in_source) = source.keys.get(path) {
+        // A write cannot turn a directory into a value, or a value into a directory.
+        return in_source.value.is_some() != in_target.value.is_some();
+    }
+    if is_hidden(path) && !source.is_complete {
+        // The source may have the key without listing it.
+        return false;
+    }
+    true
+}
+
+/// Whether the v2 API omits the key from listings.
+fn is_hidden(path: &str) -> bool {
+    path.contains("/_")
 }

@@ -35,10 +35,11 @@ impl Admission<'_> {
         }
         for other in state.prefixes.iter().filter(|other| other.app != wanted.app) {
             // Only an application with all keys can have reserved a prefix around one that was there before.
-            let was_first =
-                is_reserved || is_inherited && self.policy.all_keys.contains(&other.app);
-            if other.prefix.starts_with(&prefix) || prefix.starts_with(&other.prefix) && !was_first
-            {
+            let predates_other = is_inherited && self.policy.all_keys.contains(&other.app);
+            let was_first = is_reserved || predates_other;
+            let contains_other = other.prefix.starts_with(&prefix);
+            let intrudes_on_other = prefix.starts_with(&other.prefix) && !was_first;
+            if contains_other || intrudes_on_other {
                 return Err(AdmissionError::PrefixTaken { prefix });
             }
         }

@@ -45,7 +45,8 @@ pub(super) fn reconcile(
     if facts.is_juju_leader {
         outcome.app_entries.insert(KEY, String::new());
     }
-    if !outcome.state.phase.accepts_tls() || !is_related && published.is_empty() {
+    let is_unused = !is_related && published.is_empty();
+    if !outcome.state.phase.accepts_tls() || is_unused {
         return install(unit, facts, &mut outcome.state.store, None);
     }
     let peer = databags::unnested(members.peer);

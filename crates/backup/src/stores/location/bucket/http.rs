@@ -283,10 +283,11 @@ fn is_assembly(request: &HttpRequest) -> bool {
 }
 
 fn is_transient(status: StatusCode, body: &str) -> bool {
+    let is_stalled_s3_upload =
+        status == StatusCode::BAD_REQUEST && body.contains("<Code>RequestTimeout</Code>");
     status.is_server_error()
         || [StatusCode::TOO_MANY_REQUESTS, StatusCode::REQUEST_TIMEOUT].contains(&status)
-        // S3's response to an upload that has stalled.
-        || status == StatusCode::BAD_REQUEST && body.contains("<Code>RequestTimeout</Code>")
+        || is_stalled_s3_upload
 }
 
 fn failed(error: reqwest::Error) -> HttpError {

@@ -201,7 +201,9 @@ fn propose(now: &JoinInputs<'_>, boot: &BootInputs, is_durable: bool) -> JoinAct
         return JoinAction::Wait("several initial members have copies of the same data directory; empty those directories".to_owned());
     }
     let all = boot.initial_members.len();
-    if ready.len() > all / 2 && (is_durable || ready.len() == all) {
+    let is_quorum_ready = ready.len() > all / 2;
+    let are_all_ready = ready.len() == all;
+    if is_quorum_ready && (is_durable || are_all_ready) {
         return JoinAction::Propose(ready);
     }
     let missing = boot.initial_members.iter().filter(|member| offer_of(member).is_none());
