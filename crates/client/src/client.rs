@@ -263,9 +263,7 @@ impl Client {
     /// Whether a learner rejected the call and another endpoint could serve it. Only the text is compared: the code is
     /// `Unavailable` up to etcd 3.5, and `FailedPrecondition` since 3.6.
     fn is_learner_rejection(&self, error: &CallError) -> bool {
-        let learner = Error::NotSupportedForLearner.text();
-        self.channels.len() > 1
-            && matches!(error, CallError::Status { message, .. } if message == learner)
+        self.channels.len() > 1 && error.is(&Error::NotSupportedForLearner)
     }
 
     async fn renew_token(&self, place: usize) -> bool {

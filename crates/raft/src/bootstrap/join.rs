@@ -3,10 +3,10 @@
 //! before it bootstraps one ([`crate::bootstrap::new_cluster`]).
 //!
 //! Every start mode runs the same loop. A round gathers facts, decides and executes. Before that, a self-managing
-//! member undoes what an interrupted start has left in its directory, which depends on no peer.
+//! member cleans up after an interrupted restore or rejoin. That step needs no response from a peer.
 //!
 //! - [`mod@policy`]: the start mode and its limits.
-//! - [`mod@repair`]: undoing an interrupted start.
+//! - [`mod@repair`]: cleaning up after an interrupted restore or rejoin.
 //! - [`directory`]: the state of the data directory, a pure function of its contents.
 //! - [`mod@decide`]: the next action, a pure function of that state and the peers' responses.
 //! - [`mod@probe`]: querying the seeds and sending the join request.

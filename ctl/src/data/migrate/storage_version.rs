@@ -24,8 +24,8 @@ pub fn set(data_dir: &Path, version: &str, is_forced: bool) -> Result<String, Fa
         wrong(format!("--target-version must be X.Y, such as 3.6, not {version:?}"))
     })?;
     let is_too_old = wanted < oldest;
-    let is_too_new = wanted > Version::own() && !is_forced;
-    if is_too_old || is_too_new {
+    let is_too_new = wanted > Version::own();
+    if is_too_old || (is_too_new && !is_forced) {
         return Err(wrong(format!(
             "--target-version must be between 3.5 and {}, not {version}",
             Version::own().short()

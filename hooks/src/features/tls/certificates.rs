@@ -89,9 +89,9 @@ pub fn due(
         let is_answered = active.is_some_and(|active| active.key == request.key);
         let is_renewal_due =
             is_answered && active.is_some_and(|active| now_s >= active.renew_at_s());
-        let is_pending_with_other_key = !is_answered && request.kind != issuer.key_kind();
+        let is_pending_with_other_key_kind = !is_answered && request.kind != issuer.key_kind();
         let is_other =
-            request.issuer != issuer || request.names != *names || is_pending_with_other_key;
+            request.issuer != issuer || request.names != *names || is_pending_with_other_key_kind;
         is_other || is_renewal_due || store.is_renewal_asked
     };
     chosen(needs, is_due)

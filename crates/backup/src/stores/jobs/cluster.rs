@@ -70,9 +70,7 @@ fn seconds(time: Duration) -> u32 {
 /// Whether a compaction has gone past `revision`.
 pub async fn is_compacted(session: &Session, revision: i64) -> Result<bool, CallError> {
     match session.ask(&probe(revision)).await {
-        Err(CallError::Status { message, .. }) if message == api::Error::Compacted.text() => {
-            Ok(true)
-        }
+        Err(error) if error.is(&api::Error::Compacted) => Ok(true),
         answer => answer.map(|_| false),
     }
 }
