@@ -1,7 +1,7 @@
 //! The checks that write, because nothing else shows that a write would succeed.
 //!
 //! Anyone who reaches a port can ask for a health check, so all callers share at most one entry and one database sync
-//! in each [`RESULT_KEPT`].
+//! in each [`RESULT_KEPT`]. Only the check before a removal has a sync of its own.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,8 +10,8 @@ use api::Error;
 use api::etcdserverpb::AlarmRequest;
 use parking_lot::Mutex;
 use store::{Command, Op};
-use tokio::sync::{Notify, watch};
-use tokio::time::{Instant, sleep, timeout};
+use tokio::sync::{Notify, oneshot, watch};
+use tokio::time::{Instant, sleep, timeout, timeout_at};
 use transport::shedding::Shedding;
 
 use super::monitor::MONITOR_PAUSE;
@@ -132,15 +132,29 @@ impl Shared {
         }
     }
 
-    /// The condition for a leader that is about to remove a voter. A slow member stops lagging once it has shed its
-    /// clients, but it is no spare until it serves them again.
+    /// The condition for a leader that is about to remove a voter. Takes at most [`Self::disk_check_max`].
     pub(crate) async fn check_before_removal(&self) -> Condition {
+        let deadline = Instant::now() + self.disk_check_max();
         let mut condition = self.check_disks().await;
+        if condition.is_impaired() {
+            return condition;
+        }
+        // Any completed write satisfies `check_disks`, even a commit to the page cache of a disk whose syncs hang.
+        let has_synced = self.sync_database_by(deadline).await;
+        // A slow member stops lagging once it has shed its clients, but it is no spare until it serves them again.
         let is_shedding = *self.service.shedding.borrow() != Shedding::Off;
-        if is_shedding && !condition.is_impaired() {
+        if is_shedding || !has_synced {
             condition.is_lagging = true;
         }
         condition
+    }
+
+    /// Makes the database commit and sync, and returns whether that has succeeded by `deadline`.
+    async fn sync_database_by(&self, deadline: Instant) -> bool {
+        let (done, synced) = oneshot::channel();
+        self.local.machine.backend.flush(Box::new(move |outcome| drop(done.send(outcome))));
+        self.write_progress.submitted.notify_one();
+        matches!(timeout_at(deadline, synced).await, Ok(Ok(Ok(_))))
     }
 
     /// The longest time that [`Self::check_disks`] takes: enough for the monitor to find a stall.

@@ -108,6 +108,22 @@ async fn only_the_sick_voter_is_removed_beside_a_disk_that_hangs_unnoticed() {
     }
 }
 
+/// A commit that only reaches the page cache also ends on a disk whose syncs hang.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn earlier_write_does_not_hide_a_hung_database_from_a_removal() {
+    let members = serving_cluster().await;
+    let sick = &members[1].node;
+    let earlier_write = hang_database(sick);
+    let hang = hang_database(sick);
+    let checking = sick.shared().check_before_removal();
+    let (condition, ()) = futures::future::join(checking, async { drop(earlier_write) }).await;
+    assert!(condition.is_impaired());
+
+    drop(hang);
+    until("it serves again", || sick.condition().serves && !sick.is_shedding()).await;
+    put(sick, "k", "v").await;
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn dead_voter_is_removed_beside_an_impaired_one() {
     let members = serving_cluster().await;
