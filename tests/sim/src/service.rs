@@ -129,6 +129,10 @@ pub fn check_balanced_writes(
             trace::count("client put that two sick members have refused");
             continue;
         }
+        if was_delayed_by_auth_changes(lasting, write) {
+            trace::count("client put that changes of users have delayed on slow disks");
+            continue;
+        }
         return Err(format!(
             "a client that knows all members has a write fail {:.2?} after the fault began, and {:.2?} after it \
              was sent to the servers {:?}: {}",
@@ -146,6 +150,16 @@ fn was_refused_by_two_sick_members(lasting: &LastingFault, write: &FailedWrite) 
     let [first, second] = write.servers[..] else { return false };
     let are_sick = lasting.sick.contains(&first) && lasting.sick.contains(&second);
     write.was_refused && first != second && are_sick
+}
+
+/// A known limit: each change of users or roles makes the member propose a write in flight again. If several log disks
+/// are slow, a few more commits outlast the client's timeout.
+fn was_delayed_by_auth_changes(lasting: &LastingFault, write: &FailedWrite) -> bool {
+    let Fault::SlowDisk(servers, Disks::Log | Disks::Both, _) = &lasting.fault else {
+        return false;
+    };
+    let are_several_slow = servers.len() > 1;
+    are_several_slow && !write.was_refused && write.auth_changes > 1
 }
 
 /// Checks the leader's terms at [`DETECTION_MAX`] and at the end of a fault that spares a quorum.

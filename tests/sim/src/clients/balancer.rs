@@ -23,6 +23,7 @@ use tokio::task::{JoinHandle, JoinSet};
 use tokio::time::{sleep, timeout};
 
 use super::grpc::{Connection, is_unprocessed};
+use super::optional::auth;
 use super::{Endpoint, MACHINE, Shared, keys};
 use crate::machine::clock::{self, TICK};
 use crate::machine::network::MachineId;
@@ -59,6 +60,8 @@ pub struct FailedWrite {
     pub servers: Vec<MachineId>,
     /// The last server has not processed the write.
     pub was_refused: bool,
+    /// The changes of users and roles that were acknowledged while the write was in flight.
+    pub auth_changes: u64,
     pub error: String,
 }
 
@@ -101,6 +104,7 @@ impl Balancer {
     }
 
     async fn write(self: Rc<Self>) {
+        let auth_changes_before = auth::changes_acknowledged();
         let (began_at, mut servers) = (clock::now(), Vec::new());
         let send = async |request: &PutRequest| {
             timeout(WRITE_TIMEOUT, self.put(request, &mut servers)).await?
@@ -111,6 +115,7 @@ impl Balancer {
                 failed_at: clock::now(),
                 servers,
                 was_refused: is_unprocessed(&error),
+                auth_changes: auth::changes_acknowledged() - auth_changes_before,
                 error: format!("{error:#}"),
             });
         }

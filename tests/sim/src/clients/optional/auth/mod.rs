@@ -48,6 +48,7 @@ const CHANGES_FOR: Duration = Duration::from_secs(105);
 thread_local! {
     /// Whether this run may have enabled authentication.
     static IS_USED: Cell<bool> = const { Cell::new(false) };
+    static CHANGES_ACKNOWLEDGED: Cell<u64> = const { Cell::new(0) };
 }
 
 /// A user with a role of the same name. No name is used twice.
@@ -80,6 +81,15 @@ pub fn start(clients: &Clients) {
         drop(clients.process.spawn(requests::use_keys(clients.shared.clone(), Rc::clone(&newest))));
     }
     drop(clients.process.spawn(requests::watch_keys(clients.shared.clone(), newest)));
+}
+
+/// How many changes of users and roles have been acknowledged in this run.
+pub fn changes_acknowledged() -> u64 {
+    CHANGES_ACKNOWLEDGED.get()
+}
+
+fn count_change() {
+    CHANGES_ACKNOWLEDGED.set(changes_acknowledged() + 1);
 }
 
 /// Gives a new connection a token of root, if authentication is enabled. Tokens do not survive a member's restart.
@@ -138,7 +148,9 @@ async fn add_user(connection: &Connection, name: &str) -> Result<()> {
 async fn manage_user(shared: &Shared, connection: &Connection, newest: &NewestUser) -> Result<()> {
     let (name, epoch) = (unique_value(), shared.epoch());
     add_user(connection, &name).await?;
+    count_change();
     connection.unary::<()>("Auth/RoleAdd", &AuthRoleAddRequest { name: name.clone() }).await?;
+    count_change();
     Change::GrantPermission.send(connection, &name).await?;
     let token = authenticate(connection, &name).await?;
     let user = Rc::new(User { epoch, name, token, rights: RefCell::default() });
@@ -208,6 +220,8 @@ impl Change {
                 connection.unary("Auth/UserChangePassword", &request).await
             }
         };
-        response?.header.context("no header")
+        let header = response?.header.context("no header")?;
+        count_change();
+        Ok(header)
     }
 }
