@@ -9,6 +9,7 @@ mod cluster;
 mod common;
 mod cuts;
 mod joining;
+mod outage;
 mod pinning;
 mod removal;
 mod snapshot_churn;
