@@ -1,6 +1,8 @@
-//! A firewall restarts and forgets the connections between two members. An idle connection still looks open afterwards.
+//! A firewall restarts and forgets the connections between two members. An idle one still looks open to
+//! the member that dialled it.
 
 use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
 
 use quorate_raft::Node;
 use tokio::io::AsyncReadExt;
@@ -10,8 +12,11 @@ use tokio::task::JoinSet;
 
 use crate::common::{Member, Plan, config, get, listeners, publish, put, start_with, until};
 
-/// A member dials a missing peer four times per election timeout, and reports it as unreachable after two timeouts.
-const DIALS_UNTIL_UNREACHABLE: usize = 12;
+/// After two election timeouts without a response, the next failed echo makes a peer count as unreachable.
+const UNREACHABLE_AFTER: Duration = Duration::from_secs(2);
+
+/// So many failed dials include one for an echo: echoes are 250 ms apart, and other dials at least 50 ms.
+const DIALS_WITH_AN_ECHO: usize = 10;
 
 /// What a [`Firewall`] has kept from its member.
 #[derive(Default)]
@@ -111,7 +116,11 @@ async fn write_after_an_outage_avoids_the_forgotten_connection() {
     put(&learner.node, "k", "before the outage").await;
 
     outage.send_replace(true);
-    until("the loss of the leader", || at_leader.blocked_dials() >= DIALS_UNTIL_UNREACHABLE).await;
+    until("a failed dial", || at_leader.blocked_dials() > 0).await;
+    let failed_at = Instant::now();
+    until("a long outage", || failed_at.elapsed() >= UNREACHABLE_AFTER).await;
+    let dials = at_leader.blocked_dials();
+    until("a failed echo", || at_leader.blocked_dials() >= dials + DIALS_WITH_AN_ECHO).await;
     let before = answered_echoes(&learner.node);
     outage.send_replace(false);
     // The second echo shows that the learner has acted on the first.
