@@ -9,6 +9,7 @@ use std::time::Duration;
 use api::Error;
 use api::etcdserverpb::AlarmRequest;
 use parking_lot::Mutex;
+use storage::FlushDone;
 use store::{Command, Op};
 use tokio::sync::{Notify, oneshot, watch};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
@@ -108,10 +109,16 @@ impl Shared {
 
     /// See [`crate::Node::check_disks`].
     pub(crate) async fn check_disks(&self) -> Condition {
+        self.wait_for_disks(|| self.sync_database_if_due()).await
+    }
+
+    /// Returns the condition once both disks have made progress, or this member is impaired. Unless it is impaired
+    /// already, calls `begin_sync`, which returns whether it has asked the database to sync.
+    async fn wait_for_disks(&self, begin_sync: impl FnOnce() -> bool) -> Condition {
         let backend = &self.local.machine.backend;
         let (log_writes_before, _) = self.write_progress.write_counts();
         let database_writes_before = backend.writer_progress().completed;
-        let is_syncing = !self.condition().is_impaired() && self.sync_database_if_due();
+        let is_syncing = !self.condition().is_impaired() && begin_sync();
         let deadline = Instant::now() + self.disk_check_max();
         let mut pause = DISK_POLL_FIRST;
         loop {
@@ -135,12 +142,18 @@ impl Shared {
     /// The condition for a leader that is about to remove a voter. Takes at most [`Self::disk_check_max`].
     pub(crate) async fn check_before_removal(&self) -> Condition {
         let deadline = Instant::now() + self.disk_check_max();
-        let mut condition = self.check_disks().await;
+        let (done, synced) = oneshot::channel();
+        // Only one sync: two in a row would outlast the deadline on a disk that is merely slow.
+        let begin_sync = || {
+            self.sync_database(Box::new(move |outcome| drop(done.send(outcome))));
+            true
+        };
+        let mut condition = self.wait_for_disks(begin_sync).await;
         if condition.is_impaired() {
             return condition;
         }
-        // Any completed write satisfies `check_disks`, even a commit to the page cache of a disk whose syncs hang.
-        let has_synced = self.sync_database_by(deadline).await;
+        // Any completed write counts as progress, even a commit to the page cache of a disk whose syncs hang.
+        let has_synced = matches!(timeout_at(deadline, synced).await, Ok(Ok(Ok(_))));
         // A slow member stops lagging once it has shed its clients, but it is no spare until it serves them again.
         let is_shedding = *self.service.shedding.borrow() != Shedding::Off;
         if is_shedding || !has_synced {
@@ -149,21 +162,12 @@ impl Shared {
         condition
     }
 
-    /// Makes the database commit and sync, and returns whether that has succeeded by `deadline`.
-    async fn sync_database_by(&self, deadline: Instant) -> bool {
-        let (done, synced) = oneshot::channel();
-        self.local.machine.backend.flush(Box::new(move |outcome| drop(done.send(outcome))));
-        self.write_progress.submitted.notify_one();
-        matches!(timeout_at(deadline, synced).await, Ok(Ok(Ok(_))))
-    }
-
     /// The longest time that [`Self::check_disks`] takes: enough for the monitor to find a stall.
     pub(crate) fn disk_check_max(&self) -> Duration {
         self.stalled_after() + 3 * MONITOR_PAUSE
     }
 
-    /// Makes the database commit and sync now. A commit alone may only reach the page cache. Returns false if a
-    /// recent check has done that.
+    /// Asks the database to sync. Returns false instead if a recent check has done that.
     fn sync_database_if_due(&self) -> bool {
         let mut synced_at = self.service.checks.synced_at.lock();
         if synced_at.is_some_and(|at| at.elapsed() < RESULT_KEPT) {
@@ -171,8 +175,13 @@ impl Shared {
         }
         *synced_at = Some(Instant::now());
         // A database that fails stops the member by itself.
-        self.local.machine.backend.flush(Box::new(drop));
-        self.write_progress.submitted.notify_one();
+        self.sync_database(Box::new(drop));
         true
+    }
+
+    /// Makes the database commit and sync now. A commit alone may only reach the page cache.
+    fn sync_database(&self, done: FlushDone) {
+        self.local.machine.backend.flush(done);
+        self.write_progress.submitted.notify_one();
     }
 }

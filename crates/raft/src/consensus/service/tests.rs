@@ -124,6 +124,25 @@ async fn earlier_write_does_not_hide_a_hung_database_from_a_removal() {
     put(sick, "k", "v").await;
 }
 
+/// Two syncs in a row would outlast the check on a disk that is only slow.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn check_before_a_removal_waits_for_one_sync() {
+    let members = serving_cluster().await;
+    let voter = &members[1].node;
+    let earlier_write = hang_database(voter);
+    let hang_after_one_sync = async {
+        let hang = hang_database(voter);
+        drop(earlier_write);
+        hang
+    };
+    let checking = voter.shared().check_before_removal();
+    let (condition, hang) = futures::future::join(checking, hang_after_one_sync).await;
+    assert!(!condition.is_impaired());
+
+    drop(hang);
+    put(voter, "k", "v").await;
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn dead_voter_is_removed_beside_an_impaired_one() {
     let members = serving_cluster().await;
