@@ -4,11 +4,13 @@ use std::time::Duration;
 
 use serde::Deserialize;
 
-use crate::clients::{FailedWrite, Responses};
+use crate::clients::{FailedWrite, Responses, WRITE_TIMEOUT};
 use crate::faults::Fault;
 use crate::faults::lasting::LastingFault;
+use crate::machine::clock::TICK;
 use crate::machine::disk::Disks;
 use crate::machine::network::MachineId;
+use crate::setup::quorum;
 use crate::trace;
 
 /// The names under which the summary counts how often each rule was applied.
@@ -25,6 +27,12 @@ pub const DETECTION_MAX: Duration = Duration::from_secs(10);
 /// How often a member may begin to shed its clients during one fault. A doubtful member may recover and relapse.
 const SHEDS_MAX: u64 = 1;
 const DOUBTFUL_SHEDS_MAX: u64 = 2;
+
+/// How often a member proposes a write that changes of users or roles keep overtaking.
+const WRITE_ATTEMPTS_MAX: u64 = 5;
+
+/// The fsyncs in a row that one commit may wait for: two already under way, on the leader and a follower, and its own.
+const SYNCS_PER_COMMIT_MAX: u64 = 3;
 
 /// The field `health` of `quorate admin status`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
@@ -120,6 +128,7 @@ fn check_readiness(lasting: &LastingFault, member: &Observation) -> Result<(), S
 /// Checks the failures of a client that knows all members, for a fault that spares a quorum.
 pub fn check_balanced_writes(
     lasting: &LastingFault,
+    voters: usize,
     fault_began_at: Duration,
     failures: &[FailedWrite],
 ) -> Result<(), String> {
@@ -129,7 +138,7 @@ pub fn check_balanced_writes(
             trace::count("client put that two sick members have refused");
             continue;
         }
-        if was_delayed_by_auth_changes(lasting, write) {
+        if was_delayed_by_auth_changes(lasting, voters, write) {
             trace::count("client put that changes of users have delayed on slow disks");
             continue;
         }
@@ -152,14 +161,20 @@ fn was_refused_by_two_sick_members(lasting: &LastingFault, write: &FailedWrite) 
     write.was_refused && first != second && are_sick
 }
 
-/// A known limit: each change of users or roles makes the member propose a write in flight again. If several log disks
-/// are slow, a few more commits outlast the client's timeout.
-fn was_delayed_by_auth_changes(lasting: &LastingFault, write: &FailedWrite) -> bool {
-    let Fault::SlowDisk(servers, Disks::Log | Disks::Both, _) = &lasting.fault else {
+/// A known limit: each change of users or roles makes the member propose a write in flight again. If every commit waits
+/// for a slow log disk, these attempts can outlast the client's timeout.
+fn was_delayed_by_auth_changes(lasting: &LastingFault, voters: usize, write: &FailedWrite) -> bool {
+    let Fault::SlowDisk(slow, Disks::Log | Disks::Both, sync_time) = &lasting.fault else {
         return false;
     };
-    let are_several_slow = servers.len() > 1;
-    are_several_slow && !write.was_refused && write.auth_changes > 1
+    let has_fast_quorum = voters - slow.len() >= quorum(voters);
+    if has_fast_quorum || write.auth_changes < 2 {
+        return false;
+    }
+    let has_timed_out = write.failed_at - write.began_at + TICK >= WRITE_TIMEOUT;
+    let attempts = WRITE_ATTEMPTS_MAX.min(1 + write.auth_changes);
+    let attempts_take = sync_time.mul_f64((attempts * SYNCS_PER_COMMIT_MAX) as f64);
+    has_timed_out && attempts_take >= WRITE_TIMEOUT
 }
 
 /// Checks the leader's terms at [`DETECTION_MAX`] and at the end of a fault that spares a quorum.

@@ -38,7 +38,7 @@ const BACKOFF_FACTOR: f64 = 1.6;
 const BACKOFF_JITTER: f64 = 0.2;
 
 /// The default `--command-timeout` of etcdctl.
-const WRITE_TIMEOUT: Duration = Duration::from_secs(5);
+pub const WRITE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A write begins this often, whether or not the earlier ones have ended.
 const WRITE_EVERY: Duration = Duration::from_millis(250);

@@ -24,7 +24,7 @@ use std::time::Duration;
 
 use tokio::time::sleep;
 
-pub use self::balancer::{BalancedWrites, FailedWrite};
+pub use self::balancer::{BalancedWrites, FailedWrite, WRITE_TIMEOUT};
 pub use self::final_state::{KEY_RULE, WATCH_RULE};
 use self::grpc::Connection;
 pub use self::probes::{Endpoint, Responses};

@@ -99,7 +99,7 @@ impl Simulation {
             removal.iter().for_each(JoinHandle::abort);
         }
         if has_quorum {
-            service::check_balanced_writes(lasting, began_at, &writes.failures())?;
+            service::check_balanced_writes(lasting, members.len(), began_at, &writes.failures())?;
             service::check_leader_changes(lasting, term, self.leader_term())?;
         }
         self.check_voters(&members)?;
