@@ -113,6 +113,8 @@ async fn write_after_an_outage_avoids_the_forgotten_connection() {
     publish(&leader.node, "m0").await;
     leader.node.member_add(vec![at_learner.url.clone()], true).await.expect("a learner");
     let learner = at_learner.start_member(&Plan { join: true, ..plan }).await;
+    // Until the learner knows the leader's address, it has the leader open the connection for its proposals.
+    until("contact with the leader", || answered_echoes(&learner.node) >= 2).await;
     put(&learner.node, "k", "before the outage").await;
 
     outage.send_replace(true);
