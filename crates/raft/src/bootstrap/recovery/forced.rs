@@ -2,7 +2,7 @@
 //! member. The other members count as removed by an operator, and are told so when they come back.
 
 use host::task::blocking;
-use storage::{DataDirError, Identity, Log, LogRecord, LogState};
+use storage::{DataDirError, Identity, Log, LogPosition, LogRecord, LogState};
 
 use super::first_term::term_from_clock;
 use super::rebuild::{only_member, wait};
@@ -74,7 +74,8 @@ fn name(other: &SurveyedMember) -> String {
 }
 
 /// Appends a membership with only this member and marks the whole log as committed, so that it is applied before
-/// any peer can connect. Does nothing if there are no other members.
+/// any peer can connect. Does nothing if there are no other members, or if this member has never run. The database
+/// ends at `database_end` and has the membership `applied`.
 ///
 /// # Errors
 /// When the log cannot be read or written, or this member was removed.
@@ -83,20 +84,25 @@ pub(crate) fn become_only_member(
     identity: &Identity,
     log: &Log,
     state: LogState,
+    database_end: Option<LogPosition>,
     applied: &ClusterMembership,
 ) -> Result<LogState, StartError> {
     let own = identity.member_id.0;
     let read = |from, to| log.read(from, to, READ_BYTES_MAX);
-    let position = applied.stored.log_id().map(to_position);
-    let newest = newest_membership(applied.clone(), position, &[], read)?;
+    let newest = newest_membership(applied.clone(), database_end, &[], read)?;
     let is_alone = newest.stored.nodes().all(|(id, _)| *id == own);
     if is_alone {
         return Ok(state);
     }
-    let Some(last) = state.last else { return Ok(state) };
+    let has_never_run = state.vote.is_none() && state.last.is_none();
+    if has_never_run {
+        return Ok(state);
+    }
     if newest.has_tombstone(own) {
         return Err(StartError::Removed);
     }
+    let state = skip_to_database(log, state, database_end)?;
+    let Some(last) = state.last else { return Ok(state) };
     let others = newest.stored.nodes().filter(|(id, _)| **id != own).count();
     tracing::warn!(
         others,
@@ -118,6 +124,26 @@ pub(crate) fn become_only_member(
     wait(|done| log.append(vec![LogRecord { position, kind, payload }], done))?;
     log.save_committed(position);
     Ok(LogState { vote: Some(vote), committed: Some(position), last: Some(position), ..state })
+}
+
+/// Makes a log that ends before the database continue after it. A member applies committed entries before its own log
+/// has synced them, so a crash can leave the log shorter. An entry appended there would never be applied.
+fn skip_to_database(
+    log: &Log,
+    state: LogState,
+    database_end: Option<LogPosition>,
+) -> Result<LogState, StartError> {
+    let Some(database_end) = database_end else { return Ok(state) };
+    // The index alone does not suffice. Releases before 0.5 could append their membership at the database's last index,
+    // and a new member must not get that entry in place of the applied one.
+    if state.last == Some(database_end) {
+        return Ok(state);
+    }
+    if state.last.is_some_and(|last| last.index > database_end.index) {
+        return Ok(state);
+    }
+    wait(|done| log.purge(database_end, done))?;
+    Ok(LogState { purged: Some(database_end), last: Some(database_end), ..state })
 }
 
 impl From<RecoverError> for StartError {

@@ -125,10 +125,14 @@ impl Survivor {
         })
     }
 
-    /// The member's last entry, in its log or only in the database.
+    /// The member's last entry, in its log or only in the database. The index decides, because `--force-new-cluster`
+    /// of releases before 0.5 could append an entry of a newer term to a log that ends before the database.
     pub(super) fn last(&self) -> LogPosition {
-        let last = self.log.state().last.max(self.database.position);
-        last.expect("the membership came from a log entry")
+        match (self.log.state().last, self.database.position) {
+            (Some(log), Some(database)) if log.index > database.index => log,
+            (_, Some(database)) => database,
+            (log, None) => log.expect("the membership came from a log entry"),
+        }
     }
 
     /// Summarizes the survivor's data.

@@ -87,7 +87,8 @@ impl OpenedStorage {
                     .await?;
         }
         let log_state = if config.force_new_cluster {
-            recovery::become_only_member(config, &identity, &log, log_state, &membership)?
+            let end = backend.position();
+            recovery::become_only_member(config, &identity, &log, log_state, end, &membership)?
         } else {
             log_state
         };
