@@ -28,10 +28,8 @@ pub const ALL: &[Scenario] = &[
     ("restore_spares_a_running_cluster", restore_spares_a_running_cluster),
     ("late_member_spares_the_restored_cluster", late_member_spares_the_restored_cluster),
     ("member_restored_alone_acknowledges_no_write", member_restored_alone_acknowledges_no_write),
-    (
-        "restore_with_a_new_witness_repeats_no_revision",
-        restore_with_a_new_witness_repeats_no_revision,
-    ),
+    ("restore_with_a_new_witness_repeats_no_revision", || restore_twice(Some(Fault::WitnessWiped))),
+    ("second_restore_repeats_no_revision", || restore_twice(None)),
     ("second_recovery_does_not_start", second_recovery_does_not_start),
     ("second_recovery_repeats_no_revision", second_recovery_repeats_no_revision),
 ];
@@ -170,7 +168,8 @@ fn member_restored_alone_acknowledges_no_write() -> Script {
     expect_one_new_cluster(script, &old)
 }
 
-fn restore_with_a_new_witness_repeats_no_revision() -> Script {
+/// Restores the same file twice, each time after `fault`.
+fn restore_twice(fault: Option<Fault>) -> Script {
     let mut script = read_only();
     back_up(&script);
     let mut revisions = Vec::new();
@@ -178,7 +177,9 @@ fn restore_with_a_new_witness_repeats_no_revision() -> Script {
         let old = cluster_ids(&script);
         let Simulation { cluster, damage, .. } = &mut *script;
         restore::discard_cluster(cluster, damage, LossKind::Removed);
-        script.begin(Fault::WitnessWiped);
+        if let Some(fault) = &fault {
+            script.begin(fault.clone());
+        }
         restore::place_restore_file(&script.cluster.servers[0]);
         script = expect_one_new_cluster(script, &old);
         revisions.extend(script.cluster.servers[0].revision());
