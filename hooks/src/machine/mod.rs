@@ -12,4 +12,5 @@ pub mod restart;
 pub(crate) mod secrets;
 pub mod service;
 mod state;
+mod status;
 pub mod unit;

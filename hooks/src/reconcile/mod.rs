@@ -8,7 +8,7 @@ mod publish;
 pub(crate) mod report;
 pub(crate) mod settle;
 
-use juju::{Hook, RelationEvent, Scope, SecretEvent, Status};
+use juju::{Hook, RelationEvent, SecretEvent, Status};
 
 use crate::features;
 use crate::features::access::{GrantLog, endpoints};
@@ -19,6 +19,7 @@ use crate::machine::unit::Unit;
 use crate::model::error::Error;
 use crate::model::facts::Facts;
 use crate::model::plan::{MemberPlan, Plan};
+use crate::model::status::MemberText;
 use gather::gather;
 use publish::publish;
 use settle::settle;
@@ -43,7 +44,7 @@ pub fn reconcile(unit: &Unit) -> Result<(), Error> {
         // Nothing else is committed with the removal, so that no failure can make Juju repeat it.
         Hook::Secret(SecretEvent::Remove) => return remove_revision(unit),
         Hook::Install => {
-            unit.tools.status_set(Scope::Unit, Status::Maintenance, "installing")?;
+            unit.set_status(Status::Maintenance, MemberText::Installing)?;
             removal::clear_leftovers(unit)?;
         }
         _ => {}

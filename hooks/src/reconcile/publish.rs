@@ -80,7 +80,7 @@ fn publish_once(
     if !version.is_empty() {
         tools.application_version_set(&version)?;
     }
-    tools.status_set(Scope::Unit, shown.0, &shown.1)?;
+    unit.set_status(shown.0, &shown.1)?;
     if is_juju_leader {
         publish_application_status(unit, facts, &shown)?;
     }

@@ -20,6 +20,10 @@ const ERROR: &str = "error";
 
 /// The unit's status. An outage comes first in the message, whatever else needs attention.
 pub fn unit_status(facts: &Facts, member_plan: &MemberPlan, outcome: &Outcome) -> StatusMessage {
+    // A member that cannot leave keeps serving, and its message already describes the quorum.
+    if let (MemberPlan::Leave(_), Some(problem)) = (member_plan, &outcome.problem) {
+        return (Status::Blocked, problem.clone());
+    }
     let (status, line) = most_urgent(facts, member_plan, outcome);
     let is_down =
         |agent: &&AgentStatus| agent.state == State::Member && !agent.is_ready && !agent.is_learner;

@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use juju::{Hook, Scope, Status, UnitName};
+use juju::{Hook, Status, UnitName};
 
 use super::peer_hooks::{leaving_members, reported_members};
 use super::report;
@@ -36,7 +36,7 @@ pub(super) fn settle(
     let mut limit = settle_time_max(facts, &unit.limits, outcome.agent.as_ref());
     if limit > unit.limits.settle_max {
         let (status, line) = report::unit_status(facts, &plan.member_plan, outcome);
-        unit.tools.status_set(Scope::Unit, status, &line)?;
+        unit.set_status(status, &line)?;
     }
     while unit.host.elapsed() - began < limit {
         unit.host.sleep(pause.min(limit));

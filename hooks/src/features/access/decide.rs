@@ -20,6 +20,7 @@ use crate::model::phase::Phase;
 use crate::model::plan::StatusMessage;
 use crate::model::restore::Restore;
 use crate::model::security::TlsState;
+use crate::model::status::{AccessText, AuthChange};
 
 /// The steps of one round, and the status once all of them have succeeded.
 pub(super) struct Decision {
@@ -54,12 +55,12 @@ pub(super) fn confirmed(peer: &PeerRelation, tls: &TlsState, running: Option<Pha
     }
 }
 
-fn blocked(line: impl Into<String>) -> Option<StatusMessage> {
-    Some((Status::Blocked, line.into()))
+fn blocked(text: impl ToString) -> Option<StatusMessage> {
+    Some((Status::Blocked, text.to_string()))
 }
 
-fn waiting(line: impl Into<String>) -> Option<StatusMessage> {
-    Some((Status::Waiting, line.into()))
+fn waiting(text: impl ToString) -> Option<StatusMessage> {
+    Some((Status::Waiting, text.to_string()))
 }
 
 impl Context<'_> {
@@ -105,7 +106,7 @@ impl Context<'_> {
             return blocked(line);
         }
         if self.options.is_on && enabled.is_none() {
-            return waiting("enabling authentication");
+            return waiting(AccessText::Changing(AuthChange::Enabling));
         }
         None
     }
@@ -113,9 +114,7 @@ impl Context<'_> {
     fn turn_on(&self, state: Option<AuthState>, steps: &mut Vec<Step>) -> Option<StatusMessage> {
         if matches!(&self.found.store, Some(Err(error)) if error.code() == error_code::UNKNOWN_PATH)
         {
-            return blocked(
-                "option auth needs a newer release: reset option bin-source or source-sum",
-            );
+            return blocked(AccessText::ReleaseTooOld);
         }
         let invalid = match &self.options.root {
             RootPassword::Invalid(line) => blocked(line),
@@ -126,13 +125,13 @@ impl Context<'_> {
         }
         let Some(mut state) = state else {
             steps.push(Step::Publish(Some(AuthState::default())));
-            return waiting("enabling authentication");
+            return waiting(AccessText::Changing(AuthChange::Enabling));
         };
         let Some((member, store, marker)) = self.store() else {
             // The other members can stop trusting a requirer even while this one is down.
             state.grants.retain(|grant| Some(grant.relation) != self.found.broken);
             steps.push(Step::Publish(Some(state)));
-            return waiting("cannot update users: waiting for quorum");
+            return waiting(AccessText::UpdateAwaitsQuorum);
         };
         let status = self.update(state, member, store, &marker, steps);
         invalid.or(status)
@@ -150,7 +149,7 @@ impl Context<'_> {
         let locked_out = self.locked_out();
         if !state.is_enabled
             && let Some(status) =
-                locked_out.clone().or_else(|| self.awaited("enabling", &state, member))
+                locked_out.clone().or_else(|| self.awaited(AuthChange::Enabling, &state, member))
         {
             return Some(status);
         }
@@ -179,9 +178,9 @@ impl Context<'_> {
         }
         state.is_enabled = true;
         self.note_confirmations(&mut state, member);
-        let refused = refusals
-            .first()
-            .map(|one| format!("etcd-client: application {}: {}", one.app, one.reason));
+        let refused = refusals.first().map(|one| {
+            AccessText::RequestRefused { app: &one.app, reason: &one.reason }.to_string()
+        });
         let warning = warning(store, &state, &admission).map(|line| (Status::Active, line));
         steps.extend([Step::Publish(Some(state)), Step::Respond(refusals)]);
         let invalid_policy = policy.problem.as_ref().map(ToString::to_string);
@@ -191,7 +190,7 @@ impl Context<'_> {
     /// The status while any member has not confirmed the certificates of `state`.
     fn awaited(
         &self,
-        doing: &str,
+        change: AuthChange,
         state: &AuthState,
         member: &AgentStatus,
     ) -> Option<StatusMessage> {
@@ -199,7 +198,7 @@ impl Context<'_> {
         if behind.is_empty() {
             return None;
         }
-        waiting(format!("{doing} authentication: waiting for {}", behind.join(", ")))
+        waiting(AccessText::AwaitingMembers(change, &behind))
     }
 
     fn admit(
@@ -248,13 +247,15 @@ impl Context<'_> {
             if let Some(state) = &mut state {
                 let may_be_trusted = state.revoke_grants();
                 steps.push(Step::Publish(Some(state.clone())));
-                if may_be_trusted && let Some(status) = self.awaited("disabling", state, member) {
+                if may_be_trusted
+                    && let Some(status) = self.awaited(AuthChange::Disabling, state, member)
+                {
                     return Some(status);
                 }
             }
             steps.push(Step::ChangeUsers(users::withdraw(store, &marker)));
         } else if state.as_ref().is_some_and(|state| state.is_enabled) {
-            return waiting("disabling authentication: waiting for quorum");
+            return waiting(AccessText::DisablingAwaitsQuorum);
         }
         if state.is_some() {
             steps.extend([Step::Withdraw, Step::Publish(None)]);
@@ -262,7 +263,7 @@ impl Context<'_> {
         if self.found.relations.is_empty() {
             return None;
         }
-        blocked("relation etcd-client needs authentication: set option auth")
+        blocked(AccessText::RelationNeedsAuth)
     }
 
     /// Names an application that cannot authenticate. Interfaces `etcd` and `etcd-proxy` have no key for a password.
@@ -271,12 +272,9 @@ impl Context<'_> {
         let (app, _) =
             self.found.clients.iter().find(|(_, certificate)| !is_tls || certificate.is_none())?;
         if self.is_tls_off() {
-            blocked(format!(
-                "option auth: application {app} can authenticate only by certificate: set option tls or relate \
-                 endpoint certificates"
-            ))
+            blocked(AccessText::ClientNeedsTls { app })
         } else {
-            waiting(format!("authentication: waiting until application {app} uses its certificate"))
+            waiting(AccessText::AwaitingClientCertificate { app })
         }
     }
 
@@ -332,18 +330,13 @@ fn change_users(
 /// Something that only the operator can judge.
 fn warning(store: &StoreAuth, state: &AuthState, admission: &Admission<'_>) -> Option<String> {
     if store.v2_guest_access {
-        return Some(
-            "v2 keys are open without credentials: revoke the permissions of v2 role guest"
-                .to_owned(),
-        );
+        return Some(AccessText::V2GuestAccess.to_string());
     }
     let taken = state.administrators.iter().find(|name| !store.is_user_available(name));
     if let Some(name) = taken
         && !store.is_enabled_by_hand()
     {
-        return Some(format!(
-            "user {name} was added by hand and keeps its roles: delete it to give it role root"
-        ));
+        return Some(AccessText::UserAddedByHand { name }.to_string());
     }
     let is_signed = |name: &str| {
         state.names.get(name).is_some_and(|owner| owner.signed_until_s > admission.now_s)
@@ -352,8 +345,5 @@ fn warning(store: &StoreAuth, state: &AuthState, admission: &Admission<'_>) -> O
         .grants
         .iter()
         .find(|grant| is_signed(&grant.user) && !state.administrators.contains(&grant.user))?;
-    Some(format!(
-        "application {} shares the client port's CA, which must not sign other names for it",
-        grant.app
-    ))
+    Some(AccessText::SharedCa { app: &grant.app }.to_string())
 }

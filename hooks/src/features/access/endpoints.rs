@@ -11,6 +11,7 @@ use crate::model::databag::{self, Endpoint, Entries};
 use crate::model::error::Error;
 use crate::model::facts::{BINDABLE, Facts};
 use crate::model::security::TlsState;
+use crate::model::status::MemberText;
 
 /// Writes this unit's databag in every client relation, once the member is ready.
 pub(crate) fn publish(
@@ -80,9 +81,7 @@ pub(crate) fn open_port(unit: &Unit, port: u16) -> Result<Option<String>, Error>
         Ok(()) => Ok(None),
         Err(OpenPortError::Conflict(error)) => {
             unit.log(Level::Warning, &error.to_string());
-            Ok(Some(format!(
-                "port {port} is opened by another unit on this machine: change option port"
-            )))
+            Ok(Some(MemberText::PortOpenedByOtherUnit(port).to_string()))
         }
         Err(OpenPortError::Tool(error)) => Err(error.into()),
     }

@@ -17,6 +17,7 @@ use crate::machine::unit::Unit;
 use crate::model::auth::{AUTH_KEY, AuthState, BACKUP_USER, Passwords, ROOT};
 use crate::model::databag::{ETCD_CLIENT, Entries};
 use crate::model::error::Error;
+use crate::model::status::AccessText;
 
 /// Changes per request. With the longest prefixes they stay below the admin socket's limit of 64 KiB.
 const CHANGES_MAX: usize = 32;
@@ -40,7 +41,8 @@ pub(super) fn execute(
             (Step::ChangeUsers(changes), _) => match change_users(unit, &changes) {
                 Err(Error::Agent(error)) => {
                     let kind = if error.is_transient() { Status::Waiting } else { Status::Blocked };
-                    status = Some((kind, format!("cannot update users: {error}")));
+                    let text = AccessText::UpdateFailed { error: &error.to_string() };
+                    status = Some((kind, text.to_string()));
                     break;
                 }
                 result => result?,
@@ -49,8 +51,8 @@ pub(super) fn execute(
                 let permitted = all_keys::permit(unit, context, &password);
                 match permitted.and_then(|()| change_users(unit, &changes)) {
                     Err(error @ (Error::Command(_) | Error::Agent(_))) => {
-                        status =
-                            Some((Status::Waiting, format!("cannot grant all keys yet: {error}")));
+                        let text = AccessText::AllKeysNotGranted { error: &error.to_string() };
+                        status = Some((Status::Waiting, text.to_string()));
                     }
                     result => result?,
                 }

@@ -11,15 +11,15 @@
 //! state disappears last. Which users the charm added, and whether it enabled authentication, is recorded in the store
 //! itself ([`users`]).
 
-mod admission;
+pub(crate) mod admission;
 mod all_keys;
 mod decide;
 pub(crate) mod endpoints;
-mod etcd_client;
+pub(crate) mod etcd_client;
 mod execute;
-mod options;
+pub(crate) mod options;
 mod passwords;
-mod policy;
+pub(crate) mod policy;
 mod read;
 #[cfg(test)]
 mod tests;

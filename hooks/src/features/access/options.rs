@@ -6,6 +6,7 @@ use crate::machine::secrets::foreign_secret;
 use crate::machine::unit::Unit;
 use crate::model::credentials::RedactedString;
 use crate::model::options::values::{OptionTypeError, boolean, text};
+use crate::model::status::AccessText;
 
 /// bcrypt's limit.
 const PASSWORD_BYTES_MAX: usize = 72;
@@ -30,7 +31,7 @@ pub(super) enum RootPassword {
 
 /// Why the options of authentication cannot be applied.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub(super) enum AuthOptionError {
+pub(crate) enum AuthOptionError {
     /// The value has the wrong type.
     #[error(transparent)]
     WrongType(#[from] OptionTypeError),
@@ -40,7 +41,7 @@ pub(super) enum AuthOptionError {
 
 /// Why option `system-users` yields no password.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub(super) enum RootPasswordError {
+pub(crate) enum RootPasswordError {
     #[error("use the URI that juju add-secret prints")]
     NotASecretUri,
     #[error("cannot read the secret: juju grant-secret it to this application")]
@@ -60,7 +61,10 @@ impl AuthOptions {
         let uri = text(config, "system-users", "")?;
         let root = if is_on && !uri.is_empty() {
             password(&uri, unit).map_or_else(
-                |error| RootPassword::Invalid(format!("option system-users: {error}")),
+                |error| {
+                    let text = AccessText::InvalidSystemUsers { error: &error.to_string() };
+                    RootPassword::Invalid(text.to_string())
+                },
                 RootPassword::Given,
             )
         } else {

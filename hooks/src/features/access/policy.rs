@@ -24,7 +24,7 @@ pub(super) struct Policy {
 
 /// Why one of the two options is invalid.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub(super) enum PolicyError {
+pub(crate) enum PolicyError {
     /// The value has the wrong type.
     #[error(transparent)]
     WrongType(#[from] OptionTypeError),

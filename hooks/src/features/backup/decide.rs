@@ -12,7 +12,7 @@ pub(super) const GRACE_S: u64 = 600;
 
 /// Why scheduled backups do not arrive in a reachable backup store.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum ScheduleError {
+pub(crate) enum ScheduleError {
     #[error("the backup store is encrypted; {RECIPIENTS_REMEDY}")]
     MissingRecipients,
     #[error(

@@ -4,7 +4,7 @@
 //! is active. Nothing in this module restarts a member, and no backup error stops one.
 
 mod bucket;
-mod decide;
+pub(crate) mod decide;
 mod error;
 mod execute;
 mod failure;
@@ -20,6 +20,7 @@ use crate::machine::unit::Unit;
 use crate::model::error::Error;
 use crate::model::facts::Facts;
 use crate::model::plan::{Outcome, StatusMessage};
+use crate::model::status::BackupText;
 use crate::model::stored_state::BackupState;
 use quoratectl::Login;
 use read::Schedule;
@@ -44,7 +45,8 @@ pub(crate) fn reconcile(
             } else {
                 Status::Blocked
             };
-            Ok(state.problem.as_ref().map(|line| (status, format!("backups are failing: {line}"))))
+            let text = state.problem.as_ref().map(|problem| BackupText::Failing { problem });
+            Ok(text.map(|text| (status, text.to_string())))
         }
         Err(BackupError::NoStore) => execute::end(unit, state).map(|()| None),
         Err(error @ BackupError::Incomplete { .. }) => {

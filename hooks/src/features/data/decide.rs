@@ -3,6 +3,7 @@
 
 use crate::model::data::{DataDir, DataDirClaim, DataLocation, Disk, Owner, Storage};
 use crate::model::facts::Facts;
+use crate::model::status::DataText;
 
 /// Chooses the data location. Existing data is never moved or replaced, because an empty directory would lose the
 /// member's identity.
@@ -18,21 +19,18 @@ pub(crate) fn decide(facts: &Facts) -> DataLocation {
         Storage::Attached(disk) if is_storage_present(facts, disk) => {
             claim(facts, &disk.data, token)
         }
-        Storage::Attached(disk) => DataLocation::Waiting(format!(
-            "waiting for storage {}: nothing is mounted at {} yet",
-            disk.id,
-            disk.location.display()
-        )),
+        Storage::Attached(disk) => {
+            let text = DataText::NotMounted { storage: &disk.id, location: &disk.location };
+            DataLocation::Waiting(text.to_string())
+        }
         Storage::Attaching(id) => {
-            DataLocation::Waiting(format!("waiting for Juju to attach storage {id}"))
+            DataLocation::Waiting(DataText::Attaching { storage: id }.to_string())
         }
         Storage::None => match noted {
-            Some(noted) if !is_local => DataLocation::Missing(format!(
-                "storage data with this member's data ({}) is not attached: juju attach-storage {} \
-                 STORAGE",
-                noted.display(),
-                facts.unit
-            )),
+            Some(noted) if !is_local => {
+                let text = DataText::Detached { data_dir: noted, unit: &facts.unit };
+                DataLocation::Missing(text.to_string())
+            }
             _ => claim(facts, local, token),
         },
     }

@@ -12,6 +12,7 @@ use crate::model::facts::{Facts, PeerRelation, ServiceState};
 use crate::model::health::{Reason, other_voters};
 use crate::model::plan::{BootstrapPlan, MemberPlan, OrphanedMembers, Plan, Run};
 use crate::model::settings::{Connectivity, Role, Settings};
+use crate::model::status::{MemberText, TlsText};
 use crate::model::stored_state::Generation;
 
 /// Seconds before a member without a unit is removed, unless it is known to be dead. Its unit may still be leaving
@@ -37,12 +38,10 @@ fn member_plan(facts: &Facts, location: &DataLocation) -> MemberPlan {
         return MemberPlan::Leave(why);
     }
     let Some(peer) = &facts.peer else {
-        return MemberPlan::Wait("waiting for the peer relation".to_owned());
+        return MemberPlan::Wait(MemberText::AwaitingPeerRelation.to_string());
     };
     let (Some(token), Some(bootstrap_unit)) = (peer.app("token"), peer.bootstrap_unit()) else {
-        return MemberPlan::Wait(
-            "waiting for the Juju leader to choose the bootstrap unit".to_owned(),
-        );
+        return MemberPlan::Wait(MemberText::AwaitingBootstrapUnit.to_string());
     };
     let claim = match location.clone() {
         DataLocation::Ready(claim) => *claim,
@@ -60,11 +59,13 @@ fn member_plan(facts: &Facts, location: &DataLocation) -> MemberPlan {
         .err()
         .map(ToString::to_string));
     let Some(options) = &defaults::resolve(facts, location, options) else {
-        return MemberPlan::Wait("waiting for the Juju leader to choose the quota".to_owned());
+        return MemberPlan::Wait(MemberText::AwaitingQuota.to_string());
     };
     if facts.security.phase.is_none() {
         let line = facts.security.waiting.clone();
-        return MemberPlan::Wait(line.unwrap_or_else(|| "waiting for a certificate".to_owned()));
+        return MemberPlan::Wait(
+            line.unwrap_or_else(|| TlsText::AwaitingAnyCertificate.to_string()),
+        );
     }
     let is_bootstrapping = peer.cluster_id().is_none() && bootstrap_unit == facts.unit;
     let role = if is_bootstrapping { Role::Bootstrap } else { Role::Join };
@@ -73,7 +74,7 @@ fn member_plan(facts: &Facts, location: &DataLocation) -> MemberPlan {
     let Some(settings) =
         Settings::new(&facts.paths, options, &reach, &claim.data.path, token, &role, seeds)
     else {
-        return MemberPlan::Wait("waiting for an address from Juju".to_owned());
+        return MemberPlan::Wait(MemberText::AwaitingAddress.to_string());
     };
     MemberPlan::Run(Box::new(Run { settings, claim, problem, is_to_rejoin: has_left(facts) }))
 }
@@ -291,20 +292,17 @@ pub fn shutdown_verdict(facts: &Facts, agent: &AgentStatus) -> ShutdownVerdict {
     }
     let others = other_voters(agent, |voter| voter.is_alive == Some(true));
     // The member is removed, so it counts as serving: an impairment might have passed.
-    let remedy = match may_stop(VoterState::Serving, &others) {
+    let fault = match may_stop(VoterState::Serving, &others) {
         StopVerdict::Safe | StopVerdict::OtherFault(..) => return ShutdownVerdict::MayStop,
         StopVerdict::LosesQuorum(unit, VoterState::Impaired(impairment)) => {
-            Reason::Impaired(unit, impairment).to_string()
+            Some(Reason::Impaired(unit, impairment))
         }
-        StopVerdict::LosesQuorum(..) | StopVerdict::Interrupts => {
-            "start the other units, or remove dead ones with juju remove-unit --force".to_owned()
-        }
+        StopVerdict::LosesQuorum(..) | StopVerdict::Interrupts => None,
     };
     let serving = others.iter().filter(|(_, state)| *state == VoterState::Serving).count();
     let voters = agent.members.iter().filter(|member| !member.is_learner).count();
-    ShutdownVerdict::NeededForQuorum(format!(
-        "cannot leave without losing quorum: {serving} of {voters} voters would remain; {remedy}"
-    ))
+    let text = MemberText::CannotLeave { serving, voters, fault: fault.as_ref() };
+    ShutdownVerdict::NeededForQuorum(text.to_string())
 }
 
 /// True if the cluster still counts this unit's member toward its quorum.

@@ -8,6 +8,7 @@ use crate::model::agent::AgentStatus;
 use crate::model::data::{Capacity, DataLocation};
 use crate::model::facts::Facts;
 use crate::model::options::{AUTO, Options};
+use crate::model::status::MemberText;
 
 /// Key in the application databag: the default quota in bytes, or [`PENDING`]. It is first written together with the
 /// cluster token, so it is missing exactly if an earlier charm deployed the application.
@@ -83,14 +84,11 @@ pub fn space_warning(facts: &Facts, agent: &AgentStatus) -> Option<String> {
     let quota = agent.quota_bytes;
     if agent.quota_usage().is_low() {
         let percent = agent.quota_usage().percent();
-        let keeps_all =
+        let keeps_all_history =
             facts.stored.options.as_ref().is_some_and(|it| it.compaction_retention == "0");
-        let remedy = if keeps_all { "set auto-compaction-retention" } else { "delete keys" };
-        return Some(format!(
-            "database is at {percent}% of its {} quota: {remedy}, run action compact, or raise \
-             quota-backend-bytes",
-            size(quota)
-        ));
+        return Some(
+            MemberText::QuotaLow { percent, quota_bytes: quota, keeps_all_history }.to_string(),
+        );
     }
     let is_default = facts.peer.as_ref()?.app(KEY)? == quota.to_string();
     let disk_bytes = facts.capacity?.disk_bytes;
@@ -98,19 +96,7 @@ pub fn space_warning(facts: &Facts, agent: &AgentStatus) -> Option<String> {
     if !is_default || fits_on_disk {
         return None;
     }
-    Some(format!(
-        "the {} disk is too small for the {} quota: lower quota-backend-bytes",
-        size(disk_bytes),
-        size(quota)
-    ))
-}
-
-fn size(bytes: u64) -> String {
-    if bytes.is_multiple_of(GIB) || bytes >= 10 * GIB {
-        format!("{} GiB", bytes / GIB)
-    } else {
-        format!("{} MiB", bytes / MIB)
-    }
+    Some(MemberText::DiskTooSmall { disk_bytes, quota_bytes: quota }.to_string())
 }
 
 #[cfg(test)]

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::process::Command;
 use std::time::Duration;
 
-use juju::{Level, Scope, Status};
+use juju::{Level, Status};
 use release::{ReleaseId, Releases};
 
 use super::decide::{self, Step};
@@ -24,6 +24,7 @@ use crate::model::options;
 use crate::model::phase::Phase;
 use crate::model::plan::{MemberPlan, Outcome, Plan, Progress, ReleaseChoice, Run};
 use crate::model::settings::Settings;
+use crate::model::status::MemberText;
 use crate::model::stored_state::{Generation, RefusedGeneration, StoredState};
 
 /// Timeout of `quorate check`.
@@ -31,10 +32,6 @@ const CHECK_MAX: Duration = Duration::from_secs(20);
 
 /// Number of releases kept in addition to the current and the previous one.
 const RELEASES_KEPT: usize = 2;
-
-/// The status while a change waits for its second trial.
-const INCONCLUSIVE: &str = "the member did not become ready before or after a rollback: start the other units; the \
-                            change is then tried again";
 
 /// Applies the plan to this unit's member. Problems that an operator can fix go into the outcome.
 pub(crate) fn execute(
@@ -169,28 +166,28 @@ impl Executor<'_> {
         command.envs(&settings.member).envs(&settings.bootstrap);
         // Port conflicts are detected when the member starts.
         command.env("QUORATE_CHECK_SOCKETS", "false");
+        let (id, remedy) = (release.id.as_str(), self.release.remedy);
         match self.unit.host.output(command, CHECK_MAX) {
             Ok(finished) if finished.is_success() => Ok(ChangeVerdict::Proceed),
             Ok(finished) => {
                 let reason = finished.reason();
                 let reason = reason.trim_start_matches("quorate: ");
                 let line = if self.is_only_the_release_new(settings, &release.id) {
-                    format!(
-                        "release {} cannot run here: {reason}; {}",
-                        release.id, self.release.remedy
-                    )
+                    MemberText::ReleaseRejectsSettings { release: id, reason, remedy }.to_string()
                 } else {
                     options::refusal(reason, &settings.options)
                 };
                 Ok(ChangeVerdict::Refuse(line))
             }
             Err(error @ CommandError::TimedOut { .. }) => {
-                Ok(ChangeVerdict::Wait(format!("cannot check the new settings yet: {error}")))
+                let text = MemberText::CheckTimedOut { error: &error.to_string() };
+                Ok(ChangeVerdict::Wait(text.to_string()))
             }
             // If the check cannot even run, blame the release and not the machine.
             Err(error) => {
-                let line = format!("release {} does not work: {error}", release.id);
-                Ok(ChangeVerdict::Refuse(line))
+                let text =
+                    MemberText::ReleaseUnusable { release: id, error: &error.to_string(), remedy };
+                Ok(ChangeVerdict::Refuse(text.to_string()))
             }
         }
     }
@@ -255,7 +252,7 @@ impl Executor<'_> {
         if is_first_start {
             let taken = ports_in_use(self.unit, &self.facts.addresses, &run.settings.options);
             if !taken.is_empty() {
-                outcome.problem = Some(in_use_message(&taken));
+                outcome.problem = Some(MemberText::PortsInUse(&taken).to_string());
                 return Ok(outcome);
             }
         }
@@ -270,13 +267,11 @@ impl Executor<'_> {
                 result
             }
             RestartLock::Taken => {
-                outcome.pending = Some("waiting for the restart lock".to_owned());
+                outcome.pending = Some(MemberText::AwaitingRestartLock.to_string());
                 Ok(outcome)
             }
             RestartLock::Alarm => {
-                let line = "cannot restart with the new configuration while an alarm is active: delete keys and run \
-                 action compact, or see action alarm-list";
-                outcome.problem = Some(line.to_owned());
+                outcome.problem = Some(MemberText::AlarmPreventsRestart.to_string());
                 Ok(outcome)
             }
         }
@@ -317,14 +312,14 @@ impl Executor<'_> {
     ) -> Result<Outcome, Error> {
         let running = self.stored.running.as_ref();
         let is_release_new = running.is_some_and(|running| running.release != wanted.release);
-        let (purpose, what) = if is_release_new {
-            (RestartPurpose::Upgrade, "upgrade")
-        } else {
-            (RestartPurpose::Change, "restart")
-        };
+        let purpose = if is_release_new { RestartPurpose::Upgrade } else { RestartPurpose::Change };
         if let RestartVerdict::Postpone(fault) = restart::wait_for_voters(self.unit, purpose) {
             let status = if fault.is_transient() { Status::Waiting } else { Status::Blocked };
-            return Ok(outcome.hindered_by((status, format!("{what} postponed, {fault}"))));
+            let text = match purpose {
+                RestartPurpose::Upgrade => MemberText::UpgradePostponed(&fault),
+                RestartPurpose::Change => MemberText::RestartPostponed(&fault),
+            };
+            return Ok(outcome.hindered_by((status, text.to_string())));
         }
         self.try_change(run, wanted, step, outcome)
     }
@@ -342,8 +337,8 @@ impl Executor<'_> {
         step: Step,
         mut outcome: Outcome,
     ) -> Result<Outcome, Error> {
-        let doing = if step == Step::Start { "starting" } else { "restarting" };
-        self.unit.tools.status_set(Scope::Unit, Status::Maintenance, doing)?;
+        let doing = if step == Step::Start { MemberText::Starting } else { MemberText::Restarting };
+        self.unit.set_status(Status::Maintenance, doing)?;
         self.unit.log(Level::Info, &format!("{doing} release {}", wanted.release));
         if step != Step::Start {
             self.unit.service().stop()?;
@@ -405,18 +400,15 @@ impl Executor<'_> {
         let Some(last) = self.stored.running.clone() else { return Ok(outcome) };
         self.unit.service().stop()?;
         let taken = self.taken_ports(&run.settings);
-        let message = if !taken.is_empty() {
-            format!("{}; rolled back to the previous configuration", in_use_message(&taken))
+        let text = if !taken.is_empty() {
+            MemberText::RolledBackForPorts(&taken)
         } else if last.release == wanted.release {
-            "the member did not become ready with this configuration and was rolled back: correct the \
-             changed options"
-                .to_owned()
+            MemberText::OptionsRolledBack
         } else {
-            format!(
-                "release {} did not become ready; rolled back to {}: {}",
-                wanted.release, last.release, self.release.remedy
-            )
+            let remedy = self.release.remedy;
+            MemberText::ReleaseRolledBack { release: &wanted.release, last: &last.release, remedy }
         };
+        let message = text.to_string();
         self.unit.log(Level::Error, &message);
         let mut refused = RefusedGeneration {
             generation: wanted.clone(),
@@ -432,7 +424,7 @@ impl Executor<'_> {
         outcome.agent = self.wait_ready(self.unit.limits.ready_max)?;
         if !is_ready(outcome.agent.as_ref()) && !refused.is_for_ports && !self.is_retry {
             refused.is_inconclusive = true;
-            INCONCLUSIVE.clone_into(&mut refused.message);
+            refused.message = MemberText::TrialInconclusive.to_string();
             self.stored.refused = Some(refused.clone());
         }
         outcome.problem = Some(refused.message);
@@ -447,10 +439,4 @@ impl Executor<'_> {
 
 fn has_left(agent: Option<&AgentStatus>) -> bool {
     agent.is_some_and(|agent| agent.state == State::Left)
-}
-
-/// The status message for ports in use.
-fn in_use_message(ports: &[u16]) -> String {
-    let ports = ports.iter().map(u16::to_string).collect::<Vec<_>>().join(" and ");
-    format!("port {ports} is in use by another program: stop that program or change the option")
 }

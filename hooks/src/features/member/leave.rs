@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use json_types::error_code;
-use juju::{Hook, Level, Scope, Status};
+use juju::{Hook, Level, Status};
 
 use super::decide::{self, ShutdownVerdict};
 use super::execute::Executor;
@@ -12,10 +12,8 @@ use crate::model::agent::AgentStatus;
 use crate::model::error::{AgentError, CommandError, Error};
 use crate::model::facts::ServiceState;
 use crate::model::plan::Outcome;
+use crate::model::status::MemberText;
 use crate::model::stored_state::Leaving;
-
-/// Status of the last member while it waits for joining units to become members.
-const HANDING_OVER: &str = "leaving the cluster: waiting for another unit to replicate the data";
 
 /// What follows one request to leave the cluster.
 enum LeaveVerdict {
@@ -29,15 +27,15 @@ impl Executor<'_> {
     /// Leaves the cluster and stops the member. If it cannot leave, the Juju leader removes it later;
     /// if that would need this member's vote, it keeps serving and the hook fails, so Juju retries.
     pub(super) fn leave(&mut self, why: Leaving) -> Result<Outcome, Error> {
-        self.unit.tools.status_set(Scope::Unit, Status::Maintenance, "leaving the cluster")?;
+        self.unit.set_status(Status::Maintenance, MemberText::Leaving)?;
         self.remove_dead_members(self.facts.agent.as_ref());
         // The only member with the data leaves last, after joining members have replicated it. They catch up while this
         // unit's hooks run, so only its last hook waits for them.
         let others_stay = self.facts.others_stay();
         if others_stay && !self.is_last_chance() && self.is_last_voter() {
-            self.unit.log(Level::Info, HANDING_OVER);
-            let pending = Some(HANDING_OVER.to_owned());
-            return Ok(Outcome { pending, ..self.as_found() });
+            let line = MemberText::HandingOver.to_string();
+            self.unit.log(Level::Info, &line);
+            return Ok(Outcome { pending: Some(line), ..self.as_found() });
         }
         let began = self.unit.host.elapsed();
         let reason_to_stop =
@@ -50,7 +48,7 @@ impl Executor<'_> {
             return self.stay_stopped(why);
         }
         if let ShutdownVerdict::NeededForQuorum(line) = self.shutdown_verdict()? {
-            self.unit.tools.status_set(Scope::Unit, Status::Blocked, &line)?;
+            self.unit.set_status(Status::Blocked, &line)?;
             return Err(Error::CannotLeave(line));
         }
         let line = "gave up leaving the cluster; the member remains in the member list";

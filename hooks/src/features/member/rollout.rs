@@ -11,6 +11,7 @@ use crate::model::agent::is_ready;
 use crate::model::error::Error;
 use crate::model::plan::{Outcome, Run};
 use crate::model::settings::Settings;
+use crate::model::status::MemberText;
 use crate::model::stored_state::{Generation, RefusedGeneration};
 use crate::model::trial::{self, TRIAL_TTL};
 
@@ -102,16 +103,12 @@ impl Executor<'_> {
     /// The message for a change that is skipped because it failed on another unit.
     fn failed_elsewhere(&self, wanted: &Generation, unit: &str) -> String {
         let last = self.stored.running.as_ref().map(|last| last.release.as_str());
-        match last.filter(|last| *last != wanted.release) {
-            Some(last) => format!(
-                "release {} did not become ready on {unit}, this unit keeps {last}: {}",
-                wanted.release, self.release.remedy
-            ),
-            None => format!(
-                "the member of {unit} did not become ready with this configuration, so this unit keeps the \
-                 previous one: correct the changed options"
-            ),
-        }
+        let (release, remedy) = (wanted.release.as_str(), self.release.remedy);
+        let text = match last.filter(|last| *last != release) {
+            Some(last) => MemberText::ReleaseFailedOn { release, unit, last, remedy },
+            None => MemberText::OptionsFailedOn { unit },
+        };
+        text.to_string()
     }
 
     /// Applies the change while this member holds the restart lock, unless the same change failed on another member.

@@ -13,6 +13,7 @@ use crate::machine::unit::Unit;
 use crate::model::error::{CommandError, Error};
 use crate::model::facts::Facts;
 use crate::model::options::source::{SourceError, is_etcd_release};
+use crate::model::status::ReleaseText;
 use crate::model::stored_state::{FailedSource, Fetched, StoredState};
 
 /// Timeout for fetching a release.
@@ -123,12 +124,10 @@ fn fetch(unit: &Unit, archive: &Archive) -> Result<CommandOutput, CommandError> 
 fn refusal(archive: &Archive, code: Option<i32>, reason: &str) -> String {
     let is_etcd_release = code == Some(ETCD) || is_etcd_release(&archive.location);
     if !is_etcd_release {
-        return format!("cannot install release: {reason}");
+        return ReleaseText::CannotInstall { reason }.to_string();
     }
     if !archive.is_resource {
         return SourceError::EtcdRelease.to_string();
     }
-    "resource release is a release of etcd, but this charm runs Quorate, which is etcd-compatible: \
-     reset source-sum"
-        .to_owned()
+    ReleaseText::ResourceIsEtcd.to_string()
 }

@@ -7,6 +7,7 @@ use super::refresh::{PauseVerdict, pause_verdict};
 use crate::model::facts::Facts;
 use crate::model::options::source::Source;
 use crate::model::plan::Run;
+use crate::model::status::{ReleaseRemedy, ReleaseText};
 use crate::model::stored_state::{Resource, StoredState};
 use crate::model::trial;
 
@@ -52,17 +53,12 @@ pub(super) fn decide(facts: &Facts) -> WantedRelease {
 
 /// What to do about a release that does not work here.
 pub(super) fn remedy(facts: &Facts) -> &'static str {
-    match decide(facts) {
-        WantedRelease::Carried | WantedRelease::Unverified => {
-            "refresh the charm to another revision, or set bin-source and source-sum"
-        }
-        WantedRelease::Archive(archive) if archive.is_resource => {
-            "attach another resource release and set its source-sum"
-        }
-        WantedRelease::Archive(_) | WantedRelease::Nothing(_) => {
-            "set another bin-source and source-sum"
-        }
-    }
+    let remedy = match decide(facts) {
+        WantedRelease::Carried | WantedRelease::Unverified => ReleaseRemedy::Charm,
+        WantedRelease::Archive(archive) if archive.is_resource => ReleaseRemedy::Resource,
+        WantedRelease::Archive(_) | WantedRelease::Nothing(_) => ReleaseRemedy::Url,
+    };
+    remedy.as_str()
 }
 
 /// A release archive.
@@ -102,10 +98,8 @@ pub(super) fn first_start_verdict(
         return FirstStartVerdict::Proceed;
     }
     let Some(unit) = failed_at(facts, run, release) else { return FirstStartVerdict::Proceed };
-    FirstStartVerdict::FailedElsewhere(format!(
-        "release {release} did not become ready on {unit} and is not tried here: {}",
-        remedy(facts)
-    ))
+    let text = ReleaseText::NotTriedHere { release, unit: &unit, remedy: remedy(facts) };
+    FirstStartVerdict::FailedElsewhere(text.to_string())
 }
 
 /// Whether the change to `release` is paused. A release that failed on another unit is not paused, because resuming

@@ -5,7 +5,7 @@ use crate::model::stored_state::FailedSource;
 
 /// Why the configured release cannot be installed. The unit shows the message and keeps a working release.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub(super) enum UnavailableRelease {
+pub(crate) enum UnavailableRelease {
     #[error(transparent)]
     InvalidSource(SourceError),
     #[error("option source-sum is set without bin-source: set bin-source too, or reset source-sum")]

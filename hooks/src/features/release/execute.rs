@@ -3,7 +3,7 @@
 use std::fs::{self, File};
 use std::os::unix::fs::MetadataExt;
 
-use juju::{Scope, Status};
+use juju::Status;
 use release::{ReleaseId, Releases, digest};
 
 use super::archive;
@@ -15,6 +15,7 @@ use crate::model::error::{Error, FileError};
 use crate::model::facts::Facts;
 use crate::model::paths::Paths;
 use crate::model::plan::{MemberPlan, ReleaseChoice};
+use crate::model::status::{MemberText, ReleaseText};
 use crate::model::stored_state::{Carried, Resource, StoredState};
 
 /// Prefix and suffix of the source key under which an earlier charm stored a resource without a checksum.
@@ -42,7 +43,7 @@ pub(crate) fn execute(
     };
     let mut current = releases.current()?.map(|current| current.id.to_string());
     if current.is_none() {
-        unit.tools.status_set(Scope::Unit, Status::Maintenance, "installing")?;
+        unit.set_status(Status::Maintenance, MemberText::Installing)?;
     }
     let (id, hint) = match provide(unit, facts, &releases, stored)? {
         Ok((id, hint)) => match first_start_verdict(facts, stored, run, &id) {
@@ -102,17 +103,17 @@ fn unverified(
     releases: &Releases,
     stored: &mut StoredState,
 ) -> Result<(String, Option<String>), Error> {
-    let how = format!("juju config {} source-sum=\"$(sha256sum FILE)\"", facts.unit.app());
+    let app = facts.unit.app();
     if let Some(fetched) = &stored.fetched
         && is_unverified(&fetched.source)
         && stored.running.as_ref().is_some_and(|running| running.release == fetched.id)
         && releases.get(&ReleaseId::new(fetched.id.as_str())?)?.is_some()
     {
-        let hint = format!("running the resource release without a checksum: {how}");
+        let hint = ReleaseText::RunsUnverifiedResource { app }.to_string();
         return Ok((fetched.id.clone(), Some(hint)));
     }
     let is_there = matches!(facts.resource, Resource::File { .. });
-    let hint = is_there.then(|| format!("the resource release needs its checksum: {how}"));
+    let hint = is_there.then(|| ReleaseText::ResourceNeedsChecksum { app }.to_string());
     Ok((install_bundled(releases, &facts.paths, stored)?, hint))
 }
 
@@ -130,7 +131,7 @@ fn unless_held_back(
     if stored.held_back.as_ref() == Some(&id)
         && let Some(current) = releases.current()?
     {
-        let hint = format!("rollback-release holds {id} back until another release is configured");
+        let hint = ReleaseText::HeldBack { release: &id }.to_string();
         return Ok((current.id.to_string(), Some(hint)));
     }
     stored.held_back = None;

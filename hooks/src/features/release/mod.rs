@@ -2,7 +2,7 @@
 
 mod archive;
 mod decide;
-mod error;
+pub(crate) mod error;
 mod execute;
 mod read;
 pub mod refresh;

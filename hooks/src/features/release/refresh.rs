@@ -21,6 +21,7 @@ use crate::model::facts::Facts;
 use crate::model::health::{UnitView, judge};
 use crate::model::options::{OptionError, Pause};
 use crate::model::plan::Progress;
+use crate::model::status::ReleaseText;
 
 const RELEASE: &str = "release";
 const PAUSED: &str = "paused-release";
@@ -59,11 +60,9 @@ pub(crate) fn pause_verdict(facts: &Facts, wanted: &str) -> PauseVerdict {
     if facts.unit.number() >= lowest_allowed {
         return PauseVerdict::Proceed;
     }
-    let message = format!(
-        "refresh to release {wanted} is paused: check {}/{lowest_allowed}, then run action resume-refresh",
-        facts.unit.app()
-    );
-    PauseVerdict::Paused { kept, message }
+    let text =
+        ReleaseText::Paused { release: wanted, app: facts.unit.app(), number: lowest_allowed };
+    PauseVerdict::Paused { kept, message: text.to_string() }
 }
 
 /// Entries for this unit's peer databag. A permission for another release is removed, so that it cannot skip the pause

@@ -1,6 +1,7 @@
 //! TLS states in which the peer port would bypass option `auth`. Users and roles do not apply on that port.
 
 use crate::model::phase::Phase;
+use crate::model::status::TlsText;
 
 /// A TLS problem of an application with authentication.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -22,16 +23,10 @@ impl AuthConflict {
     }
 
     /// The message of status `blocked`.
-    pub(super) fn message(self) -> &'static str {
+    pub(super) fn text(self) -> TlsText<'static> {
         match self {
-            Self::TlsOff => {
-                "TLS stays on while option auth is set, and certificates are not renewed: set option tls, relate \
-                 endpoint certificates, or reset option auth"
-            }
-            Self::CommonName => {
-                "option auth: the peer port accepts every certificate of the CA, because the provider changed the \
-                 common name: make it keep the name, then run action renew-certificates"
-            }
+            Self::TlsOff => TlsText::KeptOnForAuth,
+            Self::CommonName => TlsText::CommonNameChanged,
         }
     }
 }

@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
-use health::Expiry;
 use juju::RelationId;
 
 use super::crypto::{CertificateCheck, CertificateDetails, CertificateUsage, KeyAndRequest};
@@ -14,14 +13,13 @@ use crate::model::credentials::{
 };
 use crate::model::facts::Addresses;
 use crate::model::pem::fingerprint;
+use crate::model::status::TlsText;
 
 /// Longest common name, in characters (RFC 5280, appendix A.1).
 const COMMON_NAME_CHARS_MAX: usize = 64;
 
 /// Maximum number of relations that get a client certificate.
 pub const RELATIONS_MAX: usize = 64;
-
-const DAY_S: i64 = 24 * 3600;
 
 /// The common name of member certificates. It contains a dot, which no application name does, so a client cannot
 /// impersonate a member.
@@ -271,14 +269,8 @@ pub fn expiry(credential: Option<&Credential>, issuer: &str, now_s: i64) -> Opti
         not_before_s: Some(active.not_before_s),
         not_after_s: active.not_after_s,
     };
-    let state = match validity.warning(now_s)? {
-        Expiry::Expired => "has expired".to_owned(),
-        Expiry::Soon { left_s } if left_s >= DAY_S => format!("expires in {} d", left_s / DAY_S),
-        Expiry::Soon { left_s } => format!("expires in {} h", left_s / 3600),
-    };
-    Some(format!(
-        "this unit's certificate {state} and {issuer} has not renewed it: check the issuer's status"
-    ))
+    let expiry = validity.warning(now_s)?;
+    Some(TlsText::NotRenewed { issuer, expiry }.to_string())
 }
 
 #[cfg(test)]
@@ -287,6 +279,7 @@ mod tests {
     use crate::model::credentials::KeyKind;
 
     const NOW_S: i64 = 1_000_000;
+    const DAY_S: i64 = 24 * 3600;
 
     fn addresses(peer: &str) -> Addresses {
         Addresses { peer: Some(peer.to_owned()), ..Addresses::default() }

@@ -48,6 +48,7 @@ use crate::model::error::Error;
 use crate::model::facts::{Facts, PeerRelation};
 use crate::model::phase::Phase;
 use crate::model::security::{Security, TlsState};
+use crate::model::status::TlsText;
 use app_databag::AppDatabag;
 use authority::BAG_KEY;
 use context::Context;
@@ -97,7 +98,7 @@ pub(crate) fn reconcile(
         client_port::reconcile(unit, context, &for_clients, found.is_renewal_asked, &mut outcome)?;
     }
     if !for_clients.is_empty() && context.is_none_or(|context| context.issuer.is_none()) {
-        outcome.security.problem.get_or_insert_with(|| client_port::NEEDS_TLS.to_owned());
+        outcome.security.problem.get_or_insert_with(|| TlsText::ClientPortNeedsTls.to_string());
     }
     Ok(outcome)
 }

@@ -12,6 +12,7 @@ use super::unit_databag::UnitDatabag;
 use crate::model::credentials::{CredentialStore, Issuer, MEMBER};
 use crate::model::phase::Phase;
 use crate::model::security::Security;
+use crate::model::status::{TlsChange, TlsText};
 
 impl Context<'_> {
     pub(super) fn security(
@@ -35,7 +36,9 @@ impl Context<'_> {
         let problem = if is_served {
             None
         } else {
-            refused.map(|why| format!("the certificate from {issuer} cannot be used: {why}"))
+            refused.map(|why| {
+                TlsText::UnusableCertificate { issuer: &issuer, reason: &why }.to_string()
+            })
         };
         let (unsigned, is_transient) = self.unsigned(refusals).unzip();
         let (stopping, passing) = match is_transient {
@@ -57,7 +60,7 @@ impl Context<'_> {
                 .or_else(|| {
                     certificates::expiry(store.credentials.get(MEMBER), &issuer, self.now_s)
                 })
-                .or_else(|| conflict.map(|conflict| conflict.message().to_owned())),
+                .or_else(|| conflict.map(|conflict| conflict.text().to_string())),
             progress: self
                 .facts
                 .is_juju_leader
@@ -72,13 +75,10 @@ impl Context<'_> {
     fn unsigned(&self, refusals: &BTreeMap<String, Refusal>) -> Option<(String, bool)> {
         let first = refusals.get_key_value(MEMBER).or_else(|| refusals.first_key_value());
         let (purpose, refusal) = first?;
-        let whom = if purpose == MEMBER { "this unit" } else { purpose.as_str() };
-        let line = format!(
-            "{} refuses to sign a certificate for {whom}: {}",
-            self.provider_name(),
-            refusal.why
-        );
-        Some((line, refusal.is_transient))
+        let subject = if purpose == MEMBER { "this unit" } else { purpose.as_str() };
+        let text =
+            TlsText::Refused { issuer: &self.provider_name(), subject, reason: &refusal.why };
+        Some((text.to_string(), refusal.is_transient))
     }
 
     fn waiting(&self, store: &CredentialStore, app_databag: &AppDatabag) -> Option<String> {
@@ -89,7 +89,7 @@ impl Context<'_> {
             (_, Some(Issuer::Own)) => self.issuer_name(),
             _ => self.provider_name(),
         };
-        Some(format!("waiting for a certificate from {whom}"))
+        Some(TlsText::AwaitingCertificate { issuer: &whom }.to_string())
     }
 
     pub(super) fn progress(
@@ -101,7 +101,7 @@ impl Context<'_> {
         if app_databag.phase == target {
             return None;
         }
-        let what = if target == Phase::Tls { "turning TLS on" } else { "turning TLS off" };
+        let change = if target == Phase::Tls { TlsChange::On } else { TlsChange::Off };
         let is_behind = |bag: &BTreeMap<String, String>| {
             UnitDatabag::of_member(bag).is_some_and(|databag| databag.phase != app_databag.phase)
         };
@@ -111,10 +111,11 @@ impl Context<'_> {
         let own = (store.phase != app_databag.phase).then_some(&self.facts.unit);
         let here = own.into_iter().chain(others.map(|(unit, _)| unit));
         let behind: Vec<String> = here.chain(&self.missing()).map(ToString::to_string).collect();
-        Some(match (behind.is_empty(), app_databag.announced_since_s) {
-            (false, _) => format!("{what}: waiting for {}", behind.join(", ")),
-            (true, Some(_)) => format!("{what}: waiting for clients to switch (tls-grace)"),
-            (true, None) => what.to_owned(),
-        })
+        let text = match (behind.is_empty(), app_databag.announced_since_s) {
+            (false, _) => TlsText::AwaitingUnits(change, &behind),
+            (true, Some(_)) => TlsText::AwaitingClients(change),
+            (true, None) => TlsText::Changing(change),
+        };
+        Some(text.to_string())
     }
 }

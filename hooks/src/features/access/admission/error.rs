@@ -6,7 +6,7 @@ use crate::model::options::values::shown;
 
 /// Why a request gets no user. The requirer reads the message, so no variant names another application.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum AdmissionError {
+pub(crate) enum AdmissionError {
     #[error(transparent)]
     Unreadable(UnreadableCertificate),
     #[error("mtls-cert is not a PEM certificate")]

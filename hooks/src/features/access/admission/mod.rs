@@ -4,7 +4,7 @@
 //! checked so that it gives no access to what belongs to somebody else. The earlier request keeps what it has.
 //! Only the operator's [`Policy`] gives more.
 
-mod error;
+pub(crate) mod error;
 mod prefixes;
 
 use std::collections::BTreeSet;
@@ -15,8 +15,8 @@ use super::etcd_client::requests::{Certificate, Refusal, Request, Requirer};
 use super::policy::Policy;
 use super::users::{Change, StoreAuth, UserOwnership};
 use crate::model::auth::{AuthState, Grant, PrefixOwner, ROOT, is_reserved};
-use crate::model::options::values::shown;
 use crate::model::pem;
+use crate::model::status::AccessText;
 use error::AdmissionError;
 
 /// Members send the subjects of all trusted certificates in each TLS handshake, which has room for 64 KiB.
@@ -59,11 +59,8 @@ pub(super) fn admit_administrators(
         };
         match state.names.get(&name) {
             Some(owner) if owner.is_requested && owner.app != app => {
-                problem = Some(format!(
-                    "application {app} gets no user: application {} took the name {} on etcd-client",
-                    owner.app,
-                    shown(&name)
-                ));
+                let text = AccessText::NameTaken { app, owner: &owner.app, name: &name };
+                problem = Some(text.to_string());
             }
             _ if name == ROOT || (!app.is_empty() && is_reserved(&name)) => {}
             _ => {

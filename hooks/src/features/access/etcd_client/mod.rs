@@ -5,6 +5,6 @@
 //! certificate into the databag.
 
 mod fernet;
-pub(super) mod requests;
+pub(crate) mod requests;
 pub(super) mod responses;
 pub(super) mod secrets;

@@ -14,6 +14,7 @@ use crate::model::error::Error;
 use crate::model::facts::PeerRelation;
 use crate::model::pem::fingerprint;
 use crate::model::security::Security;
+use crate::model::status::TlsText;
 
 /// Inputs to the client port's decisions.
 pub(super) struct ClientPort<'a> {
@@ -150,8 +151,7 @@ impl<'a> ClientPort<'a> {
         let mut own = context.security(&provided, app_databag, refused, refusals);
         if provided.active(MEMBER).is_none() && offers.contains_key(MEMBER) {
             let name = context.provider_name();
-            own.waiting =
-                Some(format!("waiting for units and clients to trust {name} (tls-grace)"));
+            own.waiting = Some(TlsText::AwaitingTrust { issuer: &name }.to_string());
         }
         security.waiting = security.waiting.take().or(own.waiting);
         security.problem = security.problem.take().or(own.problem);

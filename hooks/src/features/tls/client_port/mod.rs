@@ -28,9 +28,6 @@ use decide::ClientPort;
 
 pub(super) use databags::KEY;
 
-/// The status while the relation exists without TLS.
-pub(super) const NEEDS_TLS: &str = "relation client-certificates needs TLS between members: set option tls or relate endpoint certificates";
-
 /// Amends the `outcome` of the peer port's round. `relations` are those of `client-certificates`.
 pub(super) fn reconcile(
     unit: &Unit,

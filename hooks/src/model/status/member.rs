@@ -1,0 +1,172 @@
+//! Status texts about starting, restarting and removing the member.
+
+use std::fmt;
+
+use crate::model::health::Reason;
+
+/// What the member does or waits for, or why a change was not applied. A `remedy` is a [`super::ReleaseRemedy`].
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum MemberText<'a> {
+    Installing,
+    Starting,
+    Restarting,
+    AwaitingPeerRelation,
+    AwaitingBootstrapUnit,
+    AwaitingQuota,
+    AwaitingAddress,
+    AwaitingRestartLock,
+    AlarmPreventsRestart,
+    RestartPostponed(&'a Reason),
+    UpgradePostponed(&'a Reason),
+    CheckTimedOut {
+        error: &'a str,
+    },
+    ReleaseRejectsSettings {
+        release: &'a str,
+        reason: &'a str,
+        remedy: &'a str,
+    },
+    ReleaseUnusable {
+        release: &'a str,
+        error: &'a str,
+        remedy: &'a str,
+    },
+    PortsInUse(&'a [u16]),
+    PortOpenedByOtherUnit(u16),
+    RolledBackForPorts(&'a [u16]),
+    OptionsRolledBack,
+    ReleaseRolledBack {
+        release: &'a str,
+        last: &'a str,
+        remedy: &'a str,
+    },
+    /// The change waits for its second trial.
+    TrialInconclusive,
+    OptionsFailedOn {
+        unit: &'a str,
+    },
+    ReleaseFailedOn {
+        release: &'a str,
+        unit: &'a str,
+        last: &'a str,
+        remedy: &'a str,
+    },
+    Leaving,
+    /// The last member waits for joining units to become members.
+    HandingOver,
+    /// `fault` is the impairment of a voter that stays; `None` if voters are unreachable.
+    CannotLeave {
+        serving: usize,
+        voters: usize,
+        fault: Option<&'a Reason>,
+    },
+    QuotaLow {
+        percent: u64,
+        quota_bytes: u64,
+        keeps_all_history: bool,
+    },
+    DiskTooSmall {
+        disk_bytes: u64,
+        quota_bytes: u64,
+    },
+}
+
+impl fmt::Display for MemberText<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match *self {
+            Self::Installing => f.write_str("installing"),
+            Self::Starting => f.write_str("starting"),
+            Self::Restarting => f.write_str("restarting"),
+            Self::AwaitingPeerRelation => f.write_str("waiting for the peer relation"),
+            Self::AwaitingBootstrapUnit => {
+                f.write_str("waiting for the Juju leader to choose the bootstrap unit")
+            }
+            Self::AwaitingQuota => f.write_str("waiting for the Juju leader to choose the quota"),
+            Self::AwaitingAddress => f.write_str("waiting for an address from Juju"),
+            Self::AwaitingRestartLock => f.write_str("waiting for the restart lock"),
+            Self::AlarmPreventsRestart => f.write_str(
+                "cannot restart with the new configuration while an alarm is active: delete keys and run \
+                 action compact, or see action alarm-list",
+            ),
+            Self::RestartPostponed(fault) => write!(f, "restart postponed, {fault}"),
+            Self::UpgradePostponed(fault) => write!(f, "upgrade postponed, {fault}"),
+            Self::CheckTimedOut { error } => write!(f, "cannot check the new settings yet: {error}"),
+            Self::ReleaseRejectsSettings { release, reason, remedy } => {
+                write!(f, "release {release} cannot run here: {reason}; {remedy}")
+            }
+            Self::ReleaseUnusable { release, error, remedy } => {
+                write!(f, "release {release} does not work: {error}; {remedy}")
+            }
+            Self::PortsInUse(ports) => write!(
+                f,
+                "port {} is in use by another program: stop that program or change the option",
+                port_list(ports)
+            ),
+            Self::PortOpenedByOtherUnit(port) => {
+                write!(f, "port {port} is opened by another unit on this machine: change option port")
+            }
+            Self::RolledBackForPorts(ports) => {
+                write!(f, "{}; rolled back to the previous configuration", Self::PortsInUse(ports))
+            }
+            Self::OptionsRolledBack => f.write_str(
+                "the member did not become ready with this configuration and was rolled back: correct the \
+                 changed options",
+            ),
+            Self::ReleaseRolledBack { release, last, remedy } => {
+                write!(f, "release {release} did not become ready; rolled back to {last}: {remedy}")
+            }
+            Self::TrialInconclusive => f.write_str(
+                "the member did not become ready before or after a rollback: start the other units; the \
+                 change is then tried again",
+            ),
+            Self::OptionsFailedOn { unit } => write!(
+                f,
+                "the member of {unit} did not become ready with this configuration, so this unit keeps the \
+                 previous one: correct the changed options"
+            ),
+            Self::ReleaseFailedOn { release, unit, last, remedy } => write!(
+                f,
+                "release {release} did not become ready on {unit}, this unit keeps {last}: {remedy}"
+            ),
+            Self::Leaving => f.write_str("leaving the cluster"),
+            Self::HandingOver => {
+                f.write_str("leaving the cluster: waiting for another unit to replicate the data")
+            }
+            Self::CannotLeave { serving, voters, fault } => {
+                write!(f, "cannot leave without losing quorum: {serving} of {voters} voters would remain; ")?;
+                match fault {
+                    Some(fault) => write!(f, "{fault}"),
+                    None => f.write_str(
+                        "start the other units, or remove dead ones with juju remove-unit --force",
+                    ),
+                }
+            }
+            Self::QuotaLow { percent, quota_bytes, keeps_all_history } => write!(
+                f,
+                "database is at {percent}% of its {} quota: {}, run action compact, or raise quota-backend-bytes",
+                size(quota_bytes),
+                if keeps_all_history { "set auto-compaction-retention" } else { "delete keys" }
+            ),
+            Self::DiskTooSmall { disk_bytes, quota_bytes } => write!(
+                f,
+                "the {} disk is too small for the {} quota: lower quota-backend-bytes",
+                size(disk_bytes),
+                size(quota_bytes)
+            ),
+        }
+    }
+}
+
+fn port_list(ports: &[u16]) -> String {
+    ports.iter().map(u16::to_string).collect::<Vec<_>>().join(" and ")
+}
+
+fn size(bytes: u64) -> String {
+    const MIB: u64 = 1 << 20;
+    const GIB: u64 = 1 << 30;
+    if bytes.is_multiple_of(GIB) || bytes >= 10 * GIB {
+        format!("{} GiB", bytes / GIB)
+    } else {
+        format!("{} MiB", bytes / MIB)
+    }
+}
