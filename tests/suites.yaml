@@ -66,7 +66,7 @@ recover:
   paths: [tests/tests/recover, agent/src/roles/recover, crates/raft/src/bootstrap, crates/raft/src/membership]
 releases:
   quick: [ours::data_of_release_*, ours::backups_of_release_*, ours::released_*, released_*]
-  needs: [newest-release]
+  needs: [newest-release, released-charms]
   paths: [tests/tests/releases, tests/stored, agent/src/member, agent/src/routes/peer.rs, crates/raft, crates/storage, crates/store, Cargo.lock]
 scenarios:
   quick: [every_row_has_a_test_or_a_reason, history_check_detects_violations, row_13::a_wrong_disk_is_refused_untouched]

@@ -1,5 +1,6 @@
 //! Clusters and snapshot files shared by this build and the build of the newest release.
 
+use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
@@ -15,6 +16,8 @@ use crate::operations::contents::{Contents, fill};
 
 /// Names the `quorate` of the newest release. Its `quoratectl` is in the same directory.
 const VARIABLE: &str = "QUORATE_TEST_EARLIER_BINARY";
+/// Names the unpacked charm of release 0.2, whose `bin/quorate` knows no limits.
+const CHARM_0_2: &str = "QUORATE_TEST_CHARM_0_2";
 const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 /// Writes that must be acknowledged in each state of a rolling replacement.
 const WRITES_PER_STEP: usize = 30;
@@ -33,7 +36,13 @@ pub fn add(suite: &mut Suite) {
         "our_leader_changes_a_mixed_membership",
     ];
     in_both_directions(suite, names, no_release.clone(), membership_changes);
-    cases!(suite.on_ours(no_release.clone()), limit_is_refused_until_every_member_is_upgraded);
+    let names =
+        ["limit_set_by_the_newest_release_is_enforced", "newest_release_enforces_our_limit"];
+    in_both_directions(suite, names, no_release.clone(), shared_limit);
+    let no_0_2 = std::env::var_os(CHARM_0_2).is_none().then(|| {
+        format!("needs the build of release 0.2 in {CHARM_0_2}: run `cargo xtask test --all`")
+    });
+    cases!(suite.on_ours(no_0_2), limit_is_refused_until_every_member_is_upgraded);
 
     let skip =
         no_release.or_else(|| etcdctl().is_none().then(|| "no etcdctl installed".to_owned()));
@@ -155,15 +164,25 @@ async fn remove(cluster: &mut Cluster, index: usize) {
     cluster.members[index].exits_within(WAIT_TIMEOUT).await;
 }
 
-/// Release 0.4 would store a limit without enforcing it.
-async fn limit_is_refused_until_every_member_is_upgraded(ours: Server) {
-    let mut cluster = Cluster::prepare(&ours, ClusterConfig::of(3));
-    cluster.members[2].run_as(&newest_release(&ours));
+/// One member sets a limit, and the two of the other version enforce it too.
+async fn shared_limit(setter: Server, others: Server) {
+    let mut cluster = Cluster::prepare(&others, ClusterConfig::of(3));
+    cluster.members[0].run_as(&setter);
     cluster.members.iter_mut().for_each(Member::start);
     cluster.all_ready().await;
-    let mut set = quoratectl(&ours);
-    set.args(["--endpoints", &cluster.members[0].client_url()]);
-    set.args(["limit", "set", "prefix", "/app/", "--keys", "1"]);
+    cluster.members[0].client().put(put("/app/a", "1")).await.unwrap();
+    output(&mut set_limit(&setter, &cluster.members[0]));
+    check_limit_is_enforced(&cluster).await;
+}
+
+/// A release before 0.5 would store a limit without enforcing it.
+async fn limit_is_refused_until_every_member_is_upgraded(ours: Server) {
+    let program = Path::new(&std::env::var_os(CHARM_0_2).unwrap()).join("bin/quorate");
+    let mut cluster = Cluster::prepare(&ours, ClusterConfig::of(3));
+    cluster.members[2].run_as(&Server::at(program, Kind::Ours).unwrap());
+    cluster.members.iter_mut().for_each(Member::start);
+    cluster.all_ready().await;
+    let mut set = set_limit(&ours, &cluster.members[0]);
     let earlier_id = format!("{:x}", id_of(&cluster.members[2].client()).await);
     let mut assert_refused = || {
         let refused = set.output().unwrap();
@@ -186,6 +205,19 @@ async fn limit_is_refused_until_every_member_is_upgraded(ours: Server) {
     cluster.members[2].start();
     cluster.all_ready().await;
     output(&mut set);
+    check_limit_is_enforced(&cluster).await;
+}
+
+/// The command that limits `/app/` to one key.
+fn set_limit(server: &Server, member: &Member) -> Command {
+    let mut set = quoratectl(server);
+    set.args(["--endpoints", &member.client_url()]);
+    set.args(["limit", "set", "prefix", "/app/", "--keys", "1"]);
+    set
+}
+
+/// Every member refuses a new key under `/app/`, and accepts another key.
+async fn check_limit_is_enforced(cluster: &Cluster) {
     for client in cluster.clients() {
         // After a linearizable read, the member has applied the limit.
         client

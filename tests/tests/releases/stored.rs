@@ -21,6 +21,8 @@ const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 const FIRST_RELEASE: &str = "0.1";
 /// It cannot read compressed backups.
 const SECOND_RELEASE: &str = "0.2";
+/// Their samples have no limits.
+const BEFORE_LIMITS: [&str; 4] = ["0.1", "0.2", "0.3", "0.4"];
 
 /// One sample of one release.
 #[derive(Clone, Copy)]
@@ -63,6 +65,9 @@ async fn open_whole(server: Server, sample: Sample) {
         for index in unfinished {
             let is_done = async || members[index].log().contains("\"percent\":100").then_some(());
             eventually_within(WAIT_TIMEOUT, "the end of the migration", is_done).await;
+        }
+        if sample.has_limits() {
+            check_limits(&server, &members[0]);
         }
         if start == starts {
             clients[0].put(put("next")).await.unwrap();
@@ -209,6 +214,25 @@ async fn check_permissions(member: &Member) {
     assert_eq!(ann.put(put("other")).await.unwrap_err().message(), "etcdserver: permission denied");
 }
 
+/// Both limits are in force with their values, and the keys under the prefix are counted.
+fn check_limits(server: &Server, member: &Member) {
+    let mut list = quoratectl(server);
+    list.args(["--endpoints", &member.client_url(), "--user=root:rootpw", "--command-timeout=60s"]);
+    let listed = json(&output(list.args(["--write-out=json", "limit", "list"])));
+    let mut found = Vec::new();
+    for limit in listed["limits"].as_array().unwrap() {
+        assert_eq!(limit["report_only"], false, "{limit}");
+        for value in limit["values"].as_array().unwrap() {
+            assert!(limit["kind"] != "prefix" || value["used"].as_u64() > Some(0), "{limit}");
+            let [name, resource] = [&limit["name"], &value["resource"]].map(Value::as_str);
+            found.push((name.unwrap(), resource.unwrap(), value["limit"].as_u64().unwrap()));
+        }
+    }
+    let expected =
+        [("k/", "bytes", 50_000_000), ("k/", "keys", 100_000), ("ann", "calls_per_s", 5000)];
+    assert_eq!(found, expected);
+}
+
 /// While v3 authentication is on, the v2 API takes the token of v3's root.
 async fn v2_keys_of(member: &Member, sample: Sample) -> Value {
     let address = member.client_address();
@@ -225,6 +249,10 @@ async fn v2_keys_of(member: &Member, sample: Sample) -> Value {
 impl Sample {
     fn has_users(self) -> bool {
         self.name == "one" || (self.name == "three" && self.release == FIRST_RELEASE)
+    }
+
+    fn has_limits(self) -> bool {
+        self.name == "one" && !BEFORE_LIMITS.contains(&self.release)
     }
 
     fn has_v2_keys(self) -> bool {

@@ -38,7 +38,7 @@ pub fn documented_refresh_is_accepted_from_every_release() {
         .map(|one| one.unwrap().path())
         .filter(|one| one.is_dir())
         .collect();
-    assert!(releases.len() >= 4, "{releases:?}");
+    assert!(releases.len() >= 5, "{releases:?}");
     for released in releases {
         let yaml = |name: &str| {
             serde_yaml::from_str::<Value>(&fs::read_to_string(released.join(name)).unwrap())
