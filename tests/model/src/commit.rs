@@ -8,6 +8,11 @@ use crate::tools::secret;
 /// Commits a hook's writes, or returns why the commit was rejected.
 pub(crate) fn flush(state: &mut State, mut context: Context) -> Result<(), String> {
     let mut secrets = std::mem::take(&mut context.pending.secrets);
+    for change in &mut secrets {
+        if let SecretChange::Grant(_, relation, _) = change {
+            *relation = state.resolve_relation(*relation).unwrap_or(*relation);
+        }
+    }
     if state.drops_grants {
         secrets.retain(|change| !matches!(change, SecretChange::Grant(id, ..) if !state.secrets.contains_key(id)));
     }
@@ -32,7 +37,8 @@ pub(crate) fn flush(state: &mut State, mut context: Context) -> Result<(), Strin
             .map_err(|error| error.to_string())?;
     }
     for ((relation, entity), writes) in &pending.relations {
-        write_bag(state, &unit, *relation, entity, writes);
+        let relation = state.resolve_relation(*relation).unwrap_or(*relation);
+        write_bag(state, &unit, relation, entity, writes);
     }
     for (name, count) in &pending.storage {
         storage::add(state, &unit, &Directive::new(name, *count))
@@ -89,7 +95,7 @@ fn check_secret(state: &State, context: &Context, change: &SecretChange) -> Resu
             }
         }
         SecretChange::Grant(_, relation, _)
-            if state.relations.get(relation).is_none_or(|one| one.is_dying) =>
+            if state.relations.get(relation).is_none_or(|one| one.is_dying || one.is_gone) =>
         {
             Err(format!(
                 "cannot grant access to secret in scope of relation {relation} which is not alive"

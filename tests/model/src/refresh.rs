@@ -20,6 +20,7 @@ pub(crate) fn refusal(
     resources(old, new, given)
         .or_else(|| storage(state, app, old, new))
         .or_else(|| relations(state, app, old, new))
+        .or_else(|| new_endpoints(state, old, new))
         .or_else(|| options(state, app, old, new))
 }
 
@@ -80,6 +81,15 @@ fn relations(state: &State, app: &str, old: &Charm, new: &Charm) -> Option<Strin
                 .is_none_or(|limit| count <= limit);
         (count > 0 && !is_kept).then(|| format!("would break relation \"{app}:{name}\""))
     })
+}
+
+fn new_endpoints(state: &State, old: &Charm, new: &Charm) -> Option<String> {
+    let has_new = new.endpoints.keys().any(|name| !old.endpoints.contains_key(name));
+    if !has_new || !state.juju.refuses_new_endpoints() {
+        return None;
+    }
+    let names: Vec<&str> = new.endpoints.keys().map(String::as_str).collect();
+    Some(format!("one or more of the provided endpoints \"{}\" do not exist", names.join(", ")))
 }
 
 fn options(state: &State, app: &str, old: &Charm, new: &Charm) -> Option<String> {

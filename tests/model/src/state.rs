@@ -159,7 +159,7 @@ pub(crate) struct Scope {
     pub found_gone: BTreeSet<String>,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct End {
     pub app: String,
     pub endpoint: String,
@@ -348,6 +348,22 @@ impl State {
             ("ingress-address".into(), address.clone()),
             ("private-address".into(), address),
         ])
+    }
+
+    /// The relation whose databags the ID `id` leads to: its own, or after a removal by force, the next relation of the
+    /// same endpoints, if any.
+    pub(crate) fn resolve_relation(&self, id: u32) -> Option<u32> {
+        let named = self.relations.get(&id)?;
+        if !named.is_gone {
+            return Some(id);
+        }
+        if !self.juju.aliases_stale_relations() {
+            return None;
+        }
+        let is_successor = |other: &Relation| {
+            !other.is_gone && named.ends.iter().all(|end| other.ends.contains(end))
+        };
+        self.relations.iter().find(|(_, other)| is_successor(other)).map(|(id, _)| *id)
     }
 
     /// Puts a unit in the relation's scope, which makes its databag visible to the other side.

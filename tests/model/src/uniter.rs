@@ -98,7 +98,7 @@ pub(crate) fn next(state: &State, random: &mut Random, name: &str) -> Option<Cal
     before_install(state, random, name, unit)
         .or_else(|| created(state, random, unit))
         .or_else(|| leadership(state, name, unit))
-        .or_else(|| secrets(state, unit))
+        .or_else(|| secrets(state, name, unit))
         .or_else(|| obsolete_revision(state, name))
         .or_else(|| alive(state, name, unit))
         .or_else(|| relations(state, random, name, unit))
@@ -155,9 +155,13 @@ fn leadership(state: &State, name: &str, unit: &Unit) -> Option<Call> {
         .then(|| plain("leader-settings-changed", Kind::LeaderSettingsChanged))
 }
 
-fn secrets(state: &State, unit: &Unit) -> Option<Call> {
-    let is_news =
-        |id: &String, seen: u32| state.secrets.get(id).is_some_and(|secret| secret.latest() > seen);
+/// Juju tells only the first application on an offer of a new revision. Here no unit in another model is told.
+fn secrets(state: &State, name: &str, unit: &Unit) -> Option<Call> {
+    let is_news = |id: &String, seen: u32| {
+        state.secrets.get(id).is_some_and(|secret| {
+            secret.latest() > seen && state.model_of(&secret.owner) == state.model_of(name)
+        })
+    };
     let known =
         |id: &String, tracked: u32| unit.announced.get(id).copied().unwrap_or(0).max(tracked);
     let (id, _) = unit.tracked.iter().find(|(id, tracked)| is_news(id, known(id, **tracked)))?;
@@ -200,6 +204,9 @@ fn relation(state: &State, name: &str, id: u32, scope: &Scope) -> Vec<(&'static 
     let Some(relation) = state.relations.get(&id).filter(|_| !scope.is_broken) else {
         return Vec::new();
     };
+    if relation.is_gone && !relation.is_dying {
+        return Vec::new();
+    }
     if let Some(unit) = &scope.must_change {
         return vec![("changed", Kind::Changed(id, unit.clone()))];
     }
@@ -380,6 +387,8 @@ pub(crate) fn restart_agent(state: &mut State, name: &str) {
     unit.scopes.retain(|id, scope| {
         unit.life == Lifecycle::Alive || !is_peer(id) || !scope.members.is_empty() || is_failed(id)
     });
+    let is_stale = |id: &u32| relations.get(id).is_some_and(|relation| relation.is_gone);
+    unit.scopes.retain(|id, _| !is_stale(id) || is_failed(id));
     for (id, scope) in &mut unit.scopes {
         let Some(relation) = relations.get(id) else { continue };
         let is_gone = |member: &&String| !relation.in_scope.contains(*member);
@@ -458,8 +467,10 @@ fn enter_scopes(state: &mut State, name: &str) {
         .iter()
         .filter(|(id, relation)| {
             !relation.is_dying
+                && !relation.is_gone
                 && relation.end(app).is_some()
                 && !state.units[name].scopes.contains_key(id)
+                && !joins_late(state, name, **id)
         })
         .map(|(id, _)| *id)
         .collect();
@@ -469,6 +480,17 @@ fn enter_scopes(state: &mut State, name: &str) {
             unit.scopes.insert(id, Scope::default());
         }
     }
+}
+
+/// An agent joins no relation during a hook, or while a hook has failed. Only a stale ID of the same endpoints shows that
+/// delay, so only then is it simulated. A due update-status also runs first.
+fn joins_late(state: &State, name: &str, relation: u32) -> bool {
+    let unit = &state.units[name];
+    let is_charmed = state.apps.get(&unit.app).is_some_and(|app| app.charm.is_some());
+    let is_in_hook = state.contexts.values().any(|context| context.unit == name);
+    let is_busy = is_in_hook || unit.error.is_some() || unit.must_update_status;
+    let has_alias = unit.scopes.keys().any(|id| state.resolve_relation(*id) == Some(relation));
+    is_charmed && is_busy && has_alias
 }
 
 /// Other units see a departure once the dying unit has detached its storage and starts leaving its relations.

@@ -168,6 +168,18 @@ impl Version {
         if self.major < 4 { "permission denied" } else { "relation not found" }
     }
 
+    /// Whether a refresh to a charm with a new endpoint is refused: the new charm's bindings are checked against the old
+    /// charm.
+    pub(crate) fn refuses_new_endpoints(self) -> bool {
+        self.major >= 4
+    }
+
+    /// Whether the ID of a relation that was removed by force leads to the next relation of the same endpoints. The
+    /// agent names a relation to the controller by its endpoints, not by its number.
+    pub(crate) fn aliases_stale_relations(self) -> bool {
+        self.major < 4
+    }
+
     /// Whether this version has leader election.
     pub(crate) fn has_leaders(self) -> bool {
         self >= LEADERSHIP_SINCE

@@ -45,7 +45,9 @@ impl Model {
         let state = lock(&self.state);
         let text = |end: &End| format!("{}:{}", end.app, end.endpoint);
         let is_meant = |end: &End, word: &str| end.app == word || text(end) == word;
-        let others = || state.relations.iter().filter(|(_, relation)| !relation.is_peer());
+        let others = || {
+            state.relations.iter().filter(|(_, relation)| !relation.is_peer() && !relation.is_gone)
+        };
         let found: Vec<u32> = others()
             .filter(|(_, relation)| {
                 let ends = &relation.ends;
@@ -73,7 +75,8 @@ impl Model {
     }
 
     /// `juju remove-saas --force`: no hook runs and `relation-ids` still lists the relation, but its
-    /// data cannot be read or written. [`Model::remove_relation`] then lets the unit agents notice.
+    /// data cannot be read or written. Once the same endpoints are related again, the old ID leads to the new relation,
+    /// except in Juju 4. [`Model::restart_agent`] clears the ID, and [`Model::remove_relation`] lets the agents notice.
     pub fn force_remove_relation(&self, relation: u32) -> Result<()> {
         let mut state = lock(&self.state);
         let found = state.relations.get_mut(&relation).filter(|relation| !relation.is_peer());

@@ -110,9 +110,17 @@ impl Model {
         state
             .relations
             .values()
+            .filter(|relation| !relation.is_gone)
             .filter(|relation| relation.end(app).is_some_and(|end| end.endpoint == endpoint))
             .find_map(|relation| relation.bags.get(of).map(|bag| bag.values.clone()))
             .unwrap_or_default()
+    }
+
+    /// The committed databag of `of` in the relation with this number.
+    pub fn databag_in(&self, relation: u32, of: &str) -> Bag {
+        let state = lock(&self.state);
+        let bag = state.relations.get(&relation).and_then(|relation| relation.bags.get(of));
+        bag.map(|bag| bag.values.clone()).unwrap_or_default()
     }
 
     /// Units in the relation's scope at the endpoint `app:endpoint`, both sides.

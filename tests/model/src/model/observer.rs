@@ -21,7 +21,7 @@ impl Observer {
     /// The committed databags of `app`'s units in its first relation at `endpoint`, by unit number.
     pub fn unit_databags(&self, app: &str, endpoint: &str) -> Vec<Bag> {
         let state = lock(&self.0);
-        let mut relations = state.relations.values();
+        let mut relations = state.relations.values().filter(|one| !one.is_gone);
         let relation =
             relations.find(|one| one.end(app).is_some_and(|end| end.endpoint == endpoint));
         let bag = |unit: &String| Some(relation?.bags.get(unit)?.values.clone());

@@ -34,7 +34,7 @@ fn relation_of(job: &Job<'_>, flag: Option<&str>) -> Result<u32, ToolError> {
     let is_entered =
         job.state.units.get(&job.context.unit).is_some_and(|unit| unit.scopes.contains_key(&id));
     if is_own && is_entered {
-        if job.state.relations[&id].is_gone {
+        if job.state.resolve_relation(id).is_none() {
             return failed(job.state.juju.gone_relation_error());
         }
         Ok(id)
@@ -123,7 +123,7 @@ pub(super) fn get(job: &mut Job<'_>) -> Outcome {
 /// A databag as this hook sees it: the first read, overlaid with the hook's uncommitted writes.
 fn bag(job: &mut Job<'_>, id: u32, entity: &str) -> Result<Bag, ToolError> {
     let own_app = app_of(&job.context.unit).to_owned();
-    let relation = &job.state.relations[&id];
+    let relation = &job.state.relations[&job.state.resolve_relation(id).unwrap_or(id)];
     let is_own = entity == job.context.unit || entity == own_app;
     if entity == own_app && !relation.is_peer() && !job.state.is_leader(&job.context.unit) {
         return failed("permission denied");

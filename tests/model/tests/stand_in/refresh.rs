@@ -56,3 +56,15 @@ fn a_new_resource_needs_a_file_with_its_extension() {
     refresh("empty.gz").unwrap();
     model.refresh("tiny", new.path()).unwrap();
 }
+
+#[test]
+fn only_juju_4_refuses_a_new_endpoint() {
+    for (juju, is_refused) in [(Version::V3_6, false), (Version::V4_0, true)] {
+        let (model, old, new) = (model(1, juju), charm(&[]), charm(&[]));
+        model.deploy(old.path(), "tiny", 1, &[], &[]).unwrap();
+        let file = new.path().join("metadata.yaml");
+        fs::write(&file, fs::read_to_string(&file).unwrap().replace("db:", "other:")).unwrap();
+        let error = model.refresh("tiny", new.path()).err().map(|error| error.to_string());
+        assert_eq!(error.is_some_and(|text| text.ends_with("do not exist")), is_refused, "{juju}");
+    }
+}

@@ -95,3 +95,38 @@ fn a_relation_removed_by_force_is_listed_and_cannot_be_read() {
     let output = model.journal().pop().unwrap().output;
     assert!(output.contains("ERROR relation not found"), "{output}");
 }
+
+#[test]
+fn a_stale_id_leads_to_the_next_relation_until_the_agent_restarts() {
+    let script =
+        "relation-ids db; relation-get -r 1 - $JUJU_UNIT_NAME && relation-set -r 1 via=old; true";
+    let model = model(1, Version::V3_6);
+    let charm = charm(&[("update-status", script)]);
+    model.deploy(charm.path(), "tiny", 1, &[], &[]).unwrap();
+    model.deploy_consumer("user", 1).unwrap();
+    let old = model.relate("tiny:db", "user:any").unwrap();
+    model.drain().unwrap();
+    model.force_remove_relation(old).unwrap();
+    let output_of_update_status = || {
+        model.drain().unwrap();
+        model
+            .journal()
+            .into_iter()
+            .rfind(|entry| entry.to_string().contains("update-status"))
+            .unwrap()
+            .output
+    };
+
+    model.update_status();
+    let new = model.relate("tiny:db", "user:any").unwrap();
+    let before_joining = output_of_update_status();
+    assert!(before_joining.contains("settings not found"), "{before_joining}");
+    model.update_status();
+    assert!(output_of_update_status().contains("db:1\ndb:2"));
+    assert_eq!(model.databag_in(new, "tiny/0")["via"], "old");
+
+    model.restart_agent("tiny/0").unwrap();
+    model.update_status();
+    assert!(!output_of_update_status().contains("db:1"));
+    assert!(!model.hooks("tiny/0").contains(&"db-relation-broken".to_owned()));
+}
