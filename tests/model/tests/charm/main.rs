@@ -35,6 +35,7 @@ mod storage;
 mod tls;
 mod upgrade;
 mod upgrade_archive;
+mod upgrade_endpoints;
 mod upgrade_pause;
 mod upgrade_server;
 

@@ -3,10 +3,13 @@
 use std::fs;
 use std::path::Path;
 
-use model::{Model, Options};
+use model::{Model, Options, Version};
 use serde_json::Value;
 
 use crate::common::APP;
+
+/// The releases that lack endpoints of this charm. Juju 4.0 must accept the refresh from every later one.
+const WITH_FEWER_ENDPOINTS: [&str; 4] = ["0.1", "0.2", "0.3", "0.4"];
 
 /// Relations at each endpoint that has no limit.
 const RELATIONS: u64 = 10;
@@ -31,7 +34,7 @@ fn refresh_as_documented(model: &Model, charm: &Path, dir: &Path) -> model::Resu
 
 /// Juju accepts the manual's command for an application of each released charm that uses every endpoint, storage and
 /// option. No hook runs.
-pub fn documented_refresh_is_accepted_from_every_release() {
+pub fn documented_refresh_is_accepted_from_every_release(juju: Version) {
     let workspace = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
     let releases: Vec<_> = fs::read_dir(workspace.join("tests/stored"))
         .unwrap()
@@ -40,6 +43,9 @@ pub fn documented_refresh_is_accepted_from_every_release() {
         .collect();
     assert!(releases.len() >= 5, "{releases:?}");
     for released in releases {
+        if juju.major >= 4 && WITH_FEWER_ENDPOINTS.iter().any(|name| released.ends_with(name)) {
+            continue;
+        }
         let yaml = |name: &str| {
             serde_yaml::from_str::<Value>(&fs::read_to_string(released.join(name)).unwrap())
                 .unwrap()
@@ -48,8 +54,10 @@ pub fn documented_refresh_is_accepted_from_every_release() {
         let names = |map: &Value| {
             map.as_object().into_iter().flatten().map(|(name, _)| name.clone()).collect::<Vec<_>>()
         };
-        let (model, storage) =
-            (Model::new(Options::default()).unwrap(), names(&metadata["storage"]));
+        let (model, storage) = (
+            Model::new(Options { juju, ..Options::default() }).unwrap(),
+            names(&metadata["storage"]),
+        );
         model
             .deploy(&released, APP, 1, &[], &storage.iter().map(String::as_str).collect::<Vec<_>>())
             .unwrap();

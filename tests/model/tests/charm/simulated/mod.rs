@@ -24,7 +24,6 @@ const UNIT: &str = "etcd/0";
 pub fn add(suite: &mut Suite<'_>) {
     cases!(
         suite.simulated(),
-        refresh::documented_refresh_is_accepted_from_every_release,
         config::juju_without_leader_election_is_refused_by_name,
         leaders::juju_leader_moves_inside_leader_elected,
         leaders::juju_leader_moves_between_hooks,
@@ -43,6 +42,7 @@ pub fn add(suite: &mut Suite<'_>) {
     );
     cases!(
         suite.scenario(),
+        refresh::documented_refresh_is_accepted_from_every_release,
         faults::dead_unit_and_leader_are_removed,
         scenarios::member_that_the_quorum_needs_keeps_serving,
         scenarios::bad_option_does_not_hide_an_outage,
@@ -64,6 +64,7 @@ pub fn add(suite: &mut Suite<'_>) {
     releases::add(suite);
     slow_member::add(suite);
     strict_juju::add(suite);
+    crate::upgrade_endpoints::add(suite);
     for place in faults::places() {
         suite.simulated(
             format!("hooks_killed_after_{place:02}_tool_calls_are_repeated"),
