@@ -92,8 +92,9 @@ impl Error {
     /// True when a relation tool was used on a relation that the controller has dropped, as after
     /// `juju remove-saas --force`, and that `relation-ids` still lists. Juju 3 reports that as
     /// "permission denied", which it also tells a non-leader that reads its application's databag.
+    /// Once the same endpoints are related again, it reports "settings not found" until the unit has joined.
     pub fn is_relation_gone(&self) -> bool {
-        let texts = ["permission denied", "relation not found"];
+        let texts = ["permission denied", "relation not found", "settings not found"];
         matches!(self, Self::Failed { tool, stderr, .. }
             if tool.starts_with("relation-") && texts.iter().any(|text| stderr.contains(text)))
     }

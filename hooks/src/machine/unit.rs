@@ -8,6 +8,7 @@ use std::time::Duration;
 use juju::{Environment, Level, Tools, Version};
 
 use super::host::Host;
+use super::relations::RelationCache;
 use crate::model::error::Error;
 use crate::model::limits::Limits;
 use crate::model::paths::{Paths, ROOT_VARIABLE};
@@ -28,6 +29,8 @@ pub struct Unit {
     pub paths: Paths,
     /// Timeouts of the hook's waits.
     pub limits: Limits,
+    /// The relations that this hook has listed.
+    pub(crate) relations: RelationCache,
 }
 
 impl Unit {
@@ -51,6 +54,7 @@ impl Unit {
             host,
             paths,
             limits: Limits::default(),
+            relations: RelationCache::default(),
         })
     }
 

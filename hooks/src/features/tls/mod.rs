@@ -40,7 +40,7 @@ use std::collections::BTreeMap;
 
 use juju::Scope;
 
-use crate::machine::relations::{listed, write_entries};
+use crate::machine::relations::{is_related, write_entries};
 use crate::machine::unit::Unit;
 use crate::model::credentials::{CredentialStore, MEMBER};
 use crate::model::databag::Entries;
@@ -90,14 +90,14 @@ pub(crate) fn reconcile(
         return leave(unit, facts, found, secrets);
     }
     let Some(peer) = &facts.peer else { return Ok(TlsOutcome::default()) };
-    let for_clients = listed(unit, provider::CLIENT_ENDPOINT)?;
-    let context = read::read(unit, facts, peer, &found, !for_clients.is_empty(), secrets)?;
+    let has_client_provider = is_related(unit, provider::CLIENT_ENDPOINT)?;
+    let context = read::read(unit, facts, peer, &found, has_client_provider, secrets)?;
     let mut outcome = TlsOutcome::default();
     if let Some(context) = &context {
         outcome = reconcile_members(unit, context, &found, secrets)?;
-        client_port::reconcile(unit, context, &for_clients, found.is_renewal_asked, &mut outcome)?;
+        client_port::reconcile(unit, context, found.is_renewal_asked, &mut outcome)?;
     }
-    if !for_clients.is_empty() && context.is_none_or(|context| context.issuer.is_none()) {
+    if has_client_provider && context.is_none_or(|context| context.issuer.is_none()) {
         outcome.security.problem.get_or_insert_with(|| TlsText::ClientPortNeedsTls.to_string());
     }
     Ok(outcome)

@@ -11,7 +11,7 @@ use super::handover::dying_members;
 use super::issuer::ProviderState;
 use super::provider::{self, Provider};
 use super::unit_databag::UnitDatabag;
-use crate::machine::relations::{client_relations, listed, unless_gone};
+use crate::machine::relations::{client_relations, is_related, listed, unless_gone};
 use crate::machine::unit::Unit;
 use crate::model::auth::AuthState;
 use crate::model::credentials::{CredentialStore, MEMBER};
@@ -28,8 +28,8 @@ pub(super) fn read<'a>(
     has_client_provider: bool,
     secrets: &mut TlsSecrets,
 ) -> Result<Option<Context<'a>>, Error> {
-    let ids = listed(unit, provider::ENDPOINT)?;
-    let provider = first_provider(unit, &ids)?;
+    let has_relation = is_related(unit, provider::ENDPOINT)?;
+    let provider = if has_relation { provider_at(unit, provider::ENDPOINT)? } else { None };
     let options = facts.options.as_ref().ok().or(facts.stored.options.as_ref());
     let is_set = |option: &str| boolean(&facts.config, option, false) == Ok(true);
     let auth = AuthState::read(&peer.app);
@@ -38,7 +38,7 @@ pub(super) fn read<'a>(
         && store.active(MEMBER).is_none()
         && auth.is_some()
         && !is_set("auth")
-        && ids.is_empty();
+        && !has_relation;
     // An invalid option never turns TLS off, also on a unit that has no last good options or older ones.
     let is_on = AppDatabag::read(&peer.app).phase.accepts_tls();
     let must_stay_on = is_on && (is_set("tls") || is_needed_by_leader);
@@ -47,7 +47,7 @@ pub(super) fn read<'a>(
         Some(_) if store.is_provided() => ProviderState::Issuing,
         Some(provider) => provider.provider_state(),
         // A failed read never turns TLS off: that waits until Juju stops listing the relation.
-        None if !ids.is_empty() && store.is_provided() && !is_own_wanted => ProviderState::Issuing,
+        None if has_relation && store.is_provided() && !is_own_wanted => ProviderState::Issuing,
         None => ProviderState::None,
     };
     let (issuer, is_empty) =
@@ -83,13 +83,10 @@ pub(super) fn read<'a>(
     }))
 }
 
-/// The provider of the first of these relations that was not removed by force.
-pub(super) fn first_provider(
-    unit: &Unit,
-    ids: &[RelationId],
-) -> Result<Option<Provider>, juju::Error> {
+/// The provider at `endpoint`, unless its relation was removed by force.
+pub(super) fn provider_at(unit: &Unit, endpoint: &str) -> Result<Option<Provider>, juju::Error> {
     let read = |id: &RelationId| unless_gone(read_provider(unit, id.clone())).transpose();
-    ids.iter().find_map(read).transpose()
+    listed(unit, endpoint)?.iter().find_map(read).transpose()
 }
 
 fn read_provider(unit: &Unit, relation: RelationId) -> Result<Provider, juju::Error> {

@@ -13,10 +13,11 @@
 mod databags;
 mod decide;
 
-use juju::{RelationId, Scope};
+use juju::Scope;
 
 use super::context::Context;
 use super::decide::Decision;
+use super::provider::CLIENT_ENDPOINT;
 use super::unit_databag::UnitDatabag;
 use super::{TlsOutcome, execute, read};
 use crate::machine::relations::write_entries;
@@ -28,15 +29,14 @@ use decide::ClientPort;
 
 pub(super) use databags::KEY;
 
-/// Amends the `outcome` of the peer port's round. `relations` are those of `client-certificates`.
+/// Amends the `outcome` of the peer port's round.
 pub(super) fn reconcile(
     unit: &Unit,
     members: &Context<'_>,
-    relations: &[RelationId],
     is_renewal_asked: bool,
     outcome: &mut TlsOutcome,
 ) -> Result<(), Error> {
-    let (facts, is_related) = (members.facts, !relations.is_empty());
+    let (facts, is_related) = (members.facts, members.has_client_provider);
     let found = outcome.state.store.client_port.clone();
     let published = members.peer.app(KEY).unwrap_or_default();
     if facts.is_juju_leader {
@@ -47,7 +47,7 @@ pub(super) fn reconcile(
         return install(unit, facts, &mut outcome.state.store, None);
     }
     let peer = databags::unnested(members.peer);
-    let provider = read::first_provider(unit, relations)?;
+    let provider = read::provider_at(unit, CLIENT_ENDPOINT)?;
     let port = ClientPort::new(members, outcome.state.store.clone(), &peer, provider, is_related);
     let stored = *found.clone().unwrap_or_default();
     let mut decision = port.decide(CredentialStore { is_renewal_asked, ..stored })?;

@@ -94,6 +94,13 @@ impl Provider {
         (pair["cert"].as_str().unwrap().to_owned(), pair["key"].as_str().unwrap().to_owned())
     }
 
+    /// Removes the relation by force, and relates the same endpoints again.
+    pub fn relate_again(&mut self, etcd: &Etcd) {
+        etcd.model.force_remove_relation(self.relation).unwrap();
+        let own = format!("{}:certificates", self.app);
+        self.relation = etcd.model.relate(&own, self.endpoint).unwrap();
+    }
+
     /// `juju remove-relation`.
     pub fn unrelate(&self, etcd: &Etcd) {
         etcd.model.remove_relation(self.relation).unwrap();

@@ -5,6 +5,7 @@ mod data;
 mod member;
 mod releases;
 mod slow_member;
+mod stale_relations;
 mod strict_juju;
 
 use std::fs;
@@ -63,6 +64,7 @@ pub fn add(suite: &mut Suite<'_>) {
     member::add(suite);
     releases::add(suite);
     slow_member::add(suite);
+    stale_relations::add(suite);
     strict_juju::add(suite);
     crate::upgrade_endpoints::add(suite);
     for place in faults::places() {
