@@ -14,8 +14,13 @@ use crate::model::auth::Grant;
 use crate::model::databag::{self, Entries};
 use crate::model::error::Error;
 
+/// Changes with the content of the relation's secrets, because a requirer in another model may get no `secret-changed`.
+/// The requirer's library takes the value of a key that begins with `secret-` for a URI.
+const CHECKSUM: &str = "credentials-checksum";
+
 /// All keys that the provider writes, in either version.
-const KEYS: [&str; 8] = [
+const KEYS: [&str; 9] = [
+    CHECKSUM,
     "data",
     "encryption-secret",
     "endpoints",
@@ -77,6 +82,7 @@ pub(crate) fn respond(
         {
             entries.insert("encryption-secret", uri(sharer.unit, requirer, &id));
         }
+        entries.extend(sharer.checksum(&requirer.relation).map(|checksum| (CHECKSUM, checksum)));
         if let Some(refusal) = refusals.iter().find(|one| one.relation == requirer.relation) {
             let status = json!({ "code": REFUSED, "message": "request refused", "resolution": refusal.reason });
             entries.insert("status", json!([status]).to_string());

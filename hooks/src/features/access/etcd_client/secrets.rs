@@ -170,6 +170,14 @@ impl<'a> Sharer<'a> {
         )
     }
 
+    /// Identifies the content of the secrets that this round has shared with the relation; `None` if there are none.
+    pub(super) fn checksum(&self, relation: &RelationId) -> Option<String> {
+        let prefix = format!("{}/", relation.number());
+        let shared = self.secrets.iter().filter(|(name, _)| name.starts_with(&prefix));
+        let contents: String = shared.map(|(_, secret)| secret.content.as_str()).collect();
+        (!contents.is_empty()).then(|| fingerprint(&contents))
+    }
+
     /// Removes the shared secrets that this round has not used, including those of a hook whose databags were not committed.
     pub(super) fn finish(self) -> Result<(), Error> {
         for info in &self.unused {

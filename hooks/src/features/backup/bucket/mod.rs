@@ -48,6 +48,15 @@ impl Service {
             Self::Gcs => "gcs-credentials",
         }
     }
+
+    /// The key that names the bucket in both databags, if the request has one.
+    fn requested_bucket_key(self) -> Option<&'static str> {
+        match self {
+            Self::S3 => Some("bucket"),
+            Self::Azure => Some("container"),
+            Self::Gcs => None,
+        }
+    }
 }
 
 /// The related integrators. A relation that was removed by force does not count.
@@ -71,7 +80,10 @@ pub(super) fn integrators(unit: &Unit) -> Result<Vec<Integrator>, juju::Error> {
 }
 
 impl Integrator {
-    /// Writes the request once; Juju leader only.
+    /// Writes the request once, and then keeps its bucket equal to the provider's; Juju leader only.
+    ///
+    /// Track 1 of s3-integrator responds only to a request that names a bucket. Track 2 prefers the bucket of its own
+    /// option, but is `blocked` while the requested bucket does not exist.
     pub(super) fn request(&self, unit: &Unit) -> Result<(), juju::Error> {
         let (tools, app) = (&unit.tools, unit.environment.unit.app());
         if !tools.is_leader()? {
@@ -84,13 +96,19 @@ impl Integrator {
             Service::Gcs => gcs::REQUEST.to_vec(),
         };
         let own = unless_gone(tools.relation_get(&self.relation, &Bag::App(app.to_owned())))?;
-        if own.is_none_or(|own| request.iter().any(|(key, _)| own.contains_key(*key))) {
-            return Ok(());
+        let Some(own) = own else { return Ok(()) };
+        let mut changes = Changes::new();
+        if !request.iter().any(|(key, _)| own.contains_key(*key)) {
+            changes.extend(
+                request.iter().map(|(key, value)| ((*key).to_owned(), Some((*value).to_owned()))),
+            );
         }
-        let changes: Changes = request
-            .into_iter()
-            .map(|(key, value)| (key.to_owned(), Some(value.to_owned())))
-            .collect();
+        if let Some(key) = self.service.requested_bucket_key()
+            && let Some(bucket) = self.bag.get(key)
+            && own.get(key) != Some(bucket)
+        {
+            changes.insert(key.to_owned(), Some(bucket.clone()));
+        }
         tools.relation_set(&self.relation, Scope::App, &changes)
     }
 

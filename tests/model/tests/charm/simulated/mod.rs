@@ -3,6 +3,7 @@
 mod client_ca;
 mod data;
 mod member;
+mod neighbours;
 mod releases;
 mod slow_member;
 mod stale_relations;
@@ -62,6 +63,7 @@ pub fn add(suite: &mut Suite<'_>) {
     client_ca::add(suite);
     data::add(suite);
     member::add(suite);
+    neighbours::add(suite);
     releases::add(suite);
     slow_member::add(suite);
     stale_relations::add(suite);
