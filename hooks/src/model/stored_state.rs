@@ -39,6 +39,8 @@ pub struct StoredState {
     pub fetched: Option<Fetched>,
     /// The release that the operator rolled back. Not used again until another release is configured.
     pub held_back: Option<String>,
+    /// The release that the operator or the charm rolled back last, until it runs again. No rollback returns to it.
+    pub rejected: Option<String>,
     /// Cached release ID of the bundled agent, so that the file is not hashed in every hook.
     pub carried: Option<Carried>,
     /// Peer URLs seen earlier, used as seeds when the databag is empty.

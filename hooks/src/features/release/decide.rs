@@ -61,6 +61,15 @@ pub(super) fn remedy(facts: &Facts) -> &'static str {
     remedy.as_str()
 }
 
+/// The value for [`StoredState::rejected`], which outlasts the two records that a change of the options clears.
+pub(super) fn rejected_release(stored: &StoredState) -> Option<String> {
+    let failure = stored.refused.as_ref().filter(|one| !one.is_for_ports && !one.is_inconclusive);
+    let failed = failure.map(|one| &one.generation.release);
+    let running = stored.running.as_ref().map(|running| &running.release);
+    let mut candidates = failed.into_iter().chain(&stored.held_back).chain(&stored.rejected);
+    candidates.find(|id| Some(*id) != running).cloned()
+}
+
 /// A release archive.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Archive {

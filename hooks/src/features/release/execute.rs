@@ -7,7 +7,9 @@ use juju::Status;
 use release::{ReleaseId, Releases, digest};
 
 use super::archive;
-use super::decide::{FirstStartVerdict, WantedRelease, decide, first_start_verdict, pause, remedy};
+use super::decide::{
+    FirstStartVerdict, WantedRelease, decide, first_start_verdict, pause, rejected_release, remedy,
+};
 use super::error::UnavailableRelease;
 use super::refresh::PauseVerdict;
 use crate::machine::unit::Unit;
@@ -31,6 +33,7 @@ pub(crate) fn execute(
     plan: &MemberPlan,
     stored: &mut StoredState,
 ) -> Result<ReleaseChoice, Error> {
+    stored.rejected = rejected_release(stored);
     let releases = Releases::new(facts.paths.software());
     let run = match plan {
         MemberPlan::Leave(_) | MemberPlan::StayStopped(_) => return Ok(ReleaseChoice::default()),

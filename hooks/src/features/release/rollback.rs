@@ -2,6 +2,7 @@
 
 use release::{Release, Releases};
 
+use super::decide::rejected_release;
 use crate::machine::restart::{self, RestartLock, RestartPurpose, RestartVerdict};
 use crate::machine::unit::Unit;
 use crate::model::agent::{State, is_ready};
@@ -31,6 +32,13 @@ pub fn roll_back_release(unit: &Unit) -> Result<RollbackOutcome, Error> {
     let mut stored = unit.stored()?;
     if stored.leaving.is_some() {
         return Ok(refused("this unit has left the cluster: its service stays down"));
+    }
+    if rejected_release(&stored) == Some(previous.id.to_string()) {
+        return Ok(RollbackOutcome::Refused(format!(
+            "the previous release {} was rolled back itself, so this unit keeps {}: to run another \
+             release, set bin-source and source-sum",
+            previous.id, current.id
+        )));
     }
     let status = unit.agent().status()?;
     let has_other_members =

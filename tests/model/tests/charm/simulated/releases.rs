@@ -25,6 +25,7 @@ pub fn add(suite: &mut Suite<'_>) {
         attached_release_runs_only_with_its_checksum_and_is_rarely_fetched,
         unverified_release_of_an_earlier_charm_keeps_running_with_a_hint,
         rolled_back_release_is_held_back_until_another_is_configured,
+        rollback_never_returns_to_a_rejected_release,
         rollback_that_cannot_switch_leaves_the_member_running,
         release_that_failed_on_one_unit_is_tried_on_no_other
     );
@@ -174,6 +175,31 @@ fn rolled_back_release_is_held_back_until_another_is_configured() {
     assert_eq!(etcd.calls("systemctl start"), 2);
     choose_bundled(&etcd);
     etcd.becomes_healthy();
+}
+
+/// The operator or the charm has rejected the release, and the options may have changed since.
+fn rollback_never_returns_to_a_rejected_release() {
+    for content in [WORKING, NEVER_READY] {
+        let etcd = healthy(1);
+        let roll_back = || etcd.model.run_action(UNIT, "rollback-release", &json!({})).unwrap();
+        let bundled = running(&etcd);
+        choose(&etcd, content);
+        if content == WORKING {
+            assert_eq!(roll_back().status, "completed");
+        }
+        etcd.forget_calls();
+        for _ in 0..2 {
+            let message = roll_back().message;
+            assert!(message.contains(&format!("{OFFERED} was rolled back")), "{message}");
+            choose_bundled(&etcd);
+        }
+        assert_eq!((running(&etcd), etcd.calls("systemctl stop")), (bundled, 0));
+        if content == WORKING {
+            choose(&etcd, WORKING);
+            choose_bundled(&etcd);
+            assert_eq!(roll_back().status, "completed", "the release has run since");
+        }
+    }
 }
 
 fn rollback_that_cannot_switch_leaves_the_member_running() {
