@@ -14,12 +14,10 @@ use crate::restore::error::RestoreError;
 use crate::restore::initial_members::InitialCluster;
 use crate::restore::{Restore, Restored};
 use crate::stores::error::Error;
+use crate::stores::location::directory::PRIVATE_MODE;
 use crate::stores::location::scratch::{TempBackupFile, link};
 use crate::support::owner::Owner;
 use linux::files::sync_directory;
-
-/// A snapshot holds every secret of the cluster.
-const PRIVATE_MODE: u32 = 0o600;
 
 /// The member of the temporary data directory. No member is ever started there.
 const PEER_URL: &str = "http://localhost:2380";

@@ -5,11 +5,14 @@
 
 use std::fs::{self, DirEntry, File, Metadata, ReadDir};
 use std::io::{self, Read};
+use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
 use futures::{Stream, TryFutureExt, TryStreamExt, stream};
 use tokio::task::spawn_blocking;
 
+/// The mode of every file with backup data, whatever the umask: a backup holds every secret of the cluster.
+pub(crate) const PRIVATE_MODE: u32 = 0o600;
 /// The entries that one blocking task reads.
 const BATCH_ENTRIES: usize = 1024;
 /// Bounds the search for an unused staging name. Each killed writer of an object leaves one file.
@@ -89,7 +92,7 @@ fn create_staging_file(target: &Path) -> io::Result<(PathBuf, File)> {
     for number in 1..=STAGING_FILES_MAX {
         let mut path = target.as_os_str().to_owned();
         path.push(format!("#{number}"));
-        match File::create_new(&path) {
+        match File::options().write(true).create_new(true).mode(PRIVATE_MODE).open(&path) {
             Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {}
             created => return Ok((path.into(), created?)),
         }

@@ -1,9 +1,9 @@
 //! An unnamed temporary file, whose disk space is freed however the process exits.
 
-use std::fs::File;
+use std::fs::{File, Permissions};
 use std::io::{self, BufWriter, Write};
 use std::os::fd::AsRawFd;
-use std::os::unix::fs::{FileExt, MetadataExt};
+use std::os::unix::fs::{FileExt, MetadataExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -11,6 +11,7 @@ use aws_lc_rs::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, Unb
 use bolt::Cipher;
 use rustix::fs::{AtFlags, CWD, FallocateFlags, fallocate, linkat};
 
+use super::directory::PRIVATE_MODE;
 use super::disk::Headroom;
 use crate::format::read::BackupFile;
 use crate::stores::error::Error;
@@ -51,7 +52,7 @@ impl TempBackupFile {
     ) -> Result<Self, Error> {
         let at_start = if expected_bytes < CHECK_EVERY_BYTES { Headroom::NONE } else { headroom };
         at_start.check(directory, expected_bytes)?;
-        let file = BufWriter::new(tempfile::tempfile_in(directory)?);
+        let file = BufWriter::new(unnamed_file(directory)?);
         Ok(Self { file, cipher: None, directory: directory.to_owned(), headroom, bytes: 0 })
     }
 
@@ -168,6 +169,14 @@ impl Cipher for ScratchCipher {
             (at, bytes) = (at + piece.len() as u64, rest);
         }
     }
+}
+
+/// Creates a file without a name. It keeps its mode if [`link`] gives it one.
+pub(crate) fn unnamed_file(directory: &Path) -> io::Result<File> {
+    let file = tempfile::tempfile_in(directory)?;
+    // A file system without modes, such as CIFS or FAT, may refuse this.
+    let _ = file.set_permissions(Permissions::from_mode(PRIVATE_MODE));
+    Ok(file)
 }
 
 /// Gives the file `data`, which may be unnamed, the name `target`, durably and without copying it. Returns false if

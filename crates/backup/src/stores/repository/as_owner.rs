@@ -9,6 +9,7 @@ use std::path::Path;
 
 use super::store::Store;
 use crate::stores::error::Error;
+use crate::stores::location::scratch::unnamed_file;
 use crate::support::owner::Owner;
 
 impl Store {
@@ -47,7 +48,7 @@ impl Store {
         }
         let directory = self.directory().expect("only a directory has an owner");
         self.headroom.check(directory, metadata.len())?;
-        let copy = owner.run(|| tempfile::tempfile_in(directory));
+        let copy = owner.run(|| unnamed_file(directory));
         let mut copy = copy.map_err(|error| self.failed(&error))?;
         io::copy(&mut file, &mut copy).map_err(|error| self.failed(&error))?;
         Ok(copy)
