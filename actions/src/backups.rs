@@ -160,7 +160,7 @@ fn authentication_problem(is_lacking: Result<bool, impl Display>) -> Option<Stri
         Err(error) => format!("authentication could not be checked ({error})"),
     };
     Some(format!(
-        "the data was restored, but {fact}: see juju status and juju debug-log, then check etcdctl user list"
+        "the data was restored, but {fact}: see juju status and juju debug-log --replay, then check etcdctl user list"
     ))
 }
 

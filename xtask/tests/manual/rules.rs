@@ -44,6 +44,16 @@ fn code_blocks_of_the_guide_have_a_known_language() {
     }
 }
 
+/// Without the flag, Juju 4.0 prints only the last ten lines.
+#[test]
+fn juju_debug_log_is_replayed() {
+    for (name, text) in pages() {
+        for flags in text.split("juju debug-log").skip(1) {
+            assert!(flags.starts_with(" --replay"), "{name}");
+        }
+    }
+}
+
 #[test]
 fn only_the_table_of_versions_names_commits() {
     for (name, text) in pages() {
