@@ -56,7 +56,7 @@ pub use bootstrap::start_fault::StartFault;
 pub use consensus::leadership::{LEADER_SILENCE_TIMEOUTS, Leadership};
 pub use membership::{LeaveError, MoveRefused, RemoveError};
 pub use model::condition::Condition;
-pub use model::controller_config::{ControllerConfig, Platform};
+pub use model::controller_config::{ControllerConfig, Platform, RemovedNames};
 pub use model::durations::{DurationCounts, DurationHistogram};
 pub use model::fail_point::fail_point;
 pub use model::hooks::{CallFuture, Hooks, SeedSource};

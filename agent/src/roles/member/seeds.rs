@@ -1,10 +1,11 @@
-//! Seeds: the peer URLs to which a joining member sends its join request.
+//! Seeds: the peer URLs to which a joining member sends its join request. The seeds file may also list the names
+//! that must not join.
 
 use std::path::PathBuf;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
-use raft::SeedSource;
+use raft::{RemovedNames, SeedSource};
 
 use crate::config::{JoinSeeds, Url, read_text};
 
@@ -13,6 +14,9 @@ const FILE_BYTES_MAX: u64 = 64 << 10;
 
 /// Maximum number of seeds per round; the rest are ignored.
 const SEEDS_MAX: usize = 64;
+
+/// The first word of a line with a removed member's name. Releases before 0.6 read such a line as a comment.
+const REMOVED: &str = "#!removed";
 
 /// Returns a source of the seeds from the flag and from the file, which is reread on every call.
 ///
@@ -31,6 +35,11 @@ pub fn source(seeds: &JoinSeeds) -> SeedSource {
     })
 }
 
+/// Returns the removed names of the seeds file, which is reread for every join request.
+pub fn removed_names(seeds: &JoinSeeds) -> Option<Arc<dyn RemovedNames>> {
+    Some(Arc::new(SeedsFile::new(seeds.file.clone()?)))
+}
+
 /// What is wrong with the file of seeds now, if there is one.
 pub fn complaint(seeds: &JoinSeeds) -> Option<String> {
     let path = seeds.file.as_ref()?;
@@ -41,6 +50,7 @@ pub fn complaint(seeds: &JoinSeeds) -> Option<String> {
     complaint.map(|reason| format!("seeds file {}: {reason}", path.display()))
 }
 
+#[derive(Debug)]
 struct SeedsFile {
     path: PathBuf,
     /// The last problem logged.
@@ -63,6 +73,14 @@ impl SeedsFile {
         }
         *known = complaint;
         urls
+    }
+}
+
+impl RemovedNames for SeedsFile {
+    /// An unreadable file refuses no name: it must not keep a member with a lost disk out.
+    fn contains(&self, name: &str) -> bool {
+        let Ok(text) = read_text(&self.path, FILE_BYTES_MAX) else { return false };
+        text.split(['\n', '\r']).any(|line| line.split_whitespace().eq([REMOVED, name]))
     }
 }
 
@@ -140,6 +158,19 @@ mod tests {
         assert_eq!(seeds(), ["http://flag:1", "http://b:1"]);
         std::fs::write(&path, "x".repeat(FILE_BYTES_MAX as usize + 1)).unwrap();
         assert_eq!(seeds(), ["http://flag:1"]);
+    }
+
+    #[test]
+    fn removed_names_are_reread_and_are_no_seeds() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("seeds");
+        let names =
+            removed_names(&JoinSeeds { urls: Vec::new(), file: Some(path.clone()) }).unwrap();
+        assert!(!names.contains("etcd-1"), "no file yet");
+        let text = "http://a:1\n#!removed etcd-1\r\n# removed etcd-2\n#!removed etcd-30\n";
+        std::fs::write(&path, text).unwrap();
+        assert!(names.contains("etcd-1") && !names.contains("etcd-2") && !names.contains("etcd-3"));
+        assert_eq!(parse(text), (vec!["http://a:1".to_owned()], None));
     }
 
     #[test]

@@ -116,6 +116,7 @@ pub fn raft(
         controller_config: raft::ControllerConfig {
             timers: timers(config),
             platform: tokio::sync::watch::channel(platform).1,
+            removed_names: config.join.as_ref().and_then(seeds::removed_names),
             is_paused: config.boot.is_paused,
             waits: raft::OperatorWaits::default(),
         },

@@ -134,7 +134,7 @@ pub enum JoinProgress {
         /// The assigned member ID.
         member: MemberId,
     },
-    /// The member of this directory has left, and there are no seeds to join again.
+    /// The member has left or was removed, and does not join again.
     Left,
 }
 

@@ -421,8 +421,8 @@ async fn removal_that_timed_out_in_the_queue_is_not_executed() {
     }
 }
 
-/// A process archived the directory and exited before it sent a join request. The next process is configured to
-/// bootstrap and finds no peer.
+/// The process is configured to bootstrap and finds no peer. An earlier one may have archived the directory, and exited
+/// before it sent a join request.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn removed_initial_member_does_not_bootstrap_a_second_cluster() {
     let first = common::found("m0").await;
@@ -442,7 +442,11 @@ async fn removed_initial_member_does_not_bootstrap_a_second_cluster() {
         snapshot_count: 100_000,
         catchup: 100_000,
     };
-    for process in ["that archives", "that comes after"] {
+    for process in ["before the archiving", "after the archiving"] {
+        if process == "after the archiving" {
+            let data = storage::DataDir::open(directory.path()).expect("no process uses it");
+            data.archive(1).expect("a removed member");
+        }
         let config = common::config(&plan, directory.path(), listen_at(&url).await, &url);
         let config = common::with_seeds(config, "m0", &[]);
         let (progress, mut seen) = tokio::sync::watch::channel(crate::JoinProgress::Inspecting);

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use api::Error;
+use host::task::blocking;
 use openraft::ChangeMembers;
 use store::MemberId;
 
@@ -20,6 +21,11 @@ const JOIN_RETRY_MS: u64 = 500;
 impl Controller {
     /// Handles a join request. The caller holds the lock `changing`.
     pub(crate) async fn handle_join_request(&self, join_request: &JoinRequest) -> JoinResponse {
+        if let Some(removed_names) = &self.config.removed_names
+            && blocking(|| removed_names.contains(&join_request.name))
+        {
+            return JoinResponse::NameRemoved;
+        }
         let decision = self.decide_join_request(join_request).await;
         let granted = match decision {
             AdmissionDecision::Granted(member) => self.admitted(member),

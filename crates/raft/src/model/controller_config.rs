@@ -1,7 +1,9 @@
 //! The membership controller's inputs from the operator and the platform.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Debug;
 use std::net::IpAddr;
+use std::sync::Arc;
 
 use tokio::sync::watch;
 
@@ -38,6 +40,13 @@ impl Platform {
     }
 }
 
+/// The names that must not join, such as those of removed Juju units. A tombstone cannot tell: a member may leave and
+/// come back under its name on purpose.
+pub trait RemovedNames: Debug + Send + Sync {
+    /// Whether the leader refuses `name`. Called for every join request, on a thread that may block on file I/O.
+    fn contains(&self, name: &str) -> bool;
+}
+
 /// The settings of the membership controller.
 #[derive(Clone, Debug)]
 pub struct ControllerConfig {
@@ -45,6 +54,8 @@ pub struct ControllerConfig {
     pub timers: Timers,
     /// The platform's latest state. The last value stays in effect if the sender is dropped.
     pub platform: watch::Receiver<Platform>,
+    /// The names whose join requests are refused. They never cause a removal.
+    pub removed_names: Option<Arc<dyn RemovedNames>>,
     /// If true, the controller starts no operation on its own but still serves operator requests.
     pub is_paused: bool,
     /// Where every part of the member reports a condition that needs an operator.
@@ -57,6 +68,7 @@ impl Default for ControllerConfig {
         Self {
             timers: Timers::default(),
             platform,
+            removed_names: None,
             is_paused: false,
             waits: OperatorWaits::default(),
         }

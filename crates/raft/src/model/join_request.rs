@@ -18,6 +18,10 @@ const STANDBY: &str = "standby: ";
 const INCARNATION_TAKEN: &str =
     "this data directory has already joined from another address; start with an empty one";
 
+/// On the wire, [`JoinResponse::NameRemoved`] is a rejection with this reason.
+pub(crate) const NAME_REMOVED: &str =
+    "the leader's seeds file lists this member's name as removed; stop this process";
+
 /// The requester's own view of its request. Informational only: the leader decides from its own state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum JoinRequestKind {
@@ -83,6 +87,8 @@ pub(crate) enum JoinResponse {
     Refuse { reason: String },
     /// The request comes from a copy of a joining member's directory, which must draw a new incarnation.
     IncarnationTaken,
+    /// The requester's name is one of the leader's [`crate::RemovedNames`].
+    NameRemoved,
 }
 
 /// A member as listed in the response to a join request.
@@ -154,6 +160,7 @@ impl Wire for JoinResponse {
             Self::IncarnationTaken => {
                 Self::Refuse { reason: INCARNATION_TAKEN.to_owned() }.put(buffer)
             }
+            Self::NameRemoved => Self::Refuse { reason: NAME_REMOVED.to_owned() }.put(buffer),
         }
     }
     fn parse(bytes: &mut Bytes) -> Result<Self, DecodeError> {
@@ -172,6 +179,7 @@ impl Wire for JoinResponse {
             }
             2 => match String::parse(bytes)? {
                 reason if reason == INCARNATION_TAKEN => Self::IncarnationTaken,
+                reason if reason == NAME_REMOVED => Self::NameRemoved,
                 reason => Self::Refuse { reason },
             },
             _ => return Err(DecodeError::Undefined("the join response")),
@@ -206,6 +214,7 @@ pub(crate) mod tests {
             JoinResponse::Refuse { reason: "b".to_owned() },
             JoinResponse::Standby { reason: "c".to_owned(), after_ms: 4 },
             JoinResponse::IncarnationTaken,
+            JoinResponse::NameRemoved,
         ] {
             assert_eq!(JoinResponse::parse(&mut answer.to_bytes()), Ok(answer));
         }

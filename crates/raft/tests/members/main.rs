@@ -12,6 +12,7 @@ mod joining;
 mod outage;
 mod pinning;
 mod removal;
+mod scale_in;
 mod short_log;
 mod snapshot_churn;
 mod stalled_disk;

@@ -59,13 +59,7 @@ impl JoinProcedure<'_> {
             JoinAction::Recreate => self.recreate_cluster(directory, facts).await,
             JoinAction::Restore => self.begin_cluster(directory, facts, action).await,
             JoinAction::RefuseRestore(reason) => Err(StartError::Restore(reason)),
-            JoinAction::StayOut => {
-                self.tell(JoinProgress::Left);
-                if self.policy.mode == StartMode::Boot {
-                    return Ok(RoundOutcome::Idle);
-                }
-                Ok(RoundOutcome::Done)
-            }
+            JoinAction::StayOut => Ok(self.stay_out()),
             JoinAction::Retire => {
                 blocking(|| directory.retire(MembershipStatus::Removed))?;
                 Ok(RoundOutcome::AtOnce)
@@ -97,6 +91,20 @@ impl JoinProcedure<'_> {
             }
             JoinAction::Unrecoverable => Err(self.unrecoverable_error()),
         }
+    }
+
+    /// Only a self-healing member keeps checking whether it is wanted again.
+    pub(super) fn stay_out(&self) -> RoundOutcome {
+        if *self.progress.borrow() != JoinProgress::Left {
+            tracing::warn!(
+                "this member has left or was removed, and stays out of the cluster; stop and disable its service"
+            );
+        }
+        self.tell(JoinProgress::Left);
+        if self.policy.mode == StartMode::Boot {
+            return RoundOutcome::Idle;
+        }
+        RoundOutcome::Done
     }
 
     fn unrecoverable_error(&self) -> StartError {

@@ -168,7 +168,7 @@ impl JoinProcedure<'_> {
             seeds.extend(peers(config));
         }
         let needs_member_id = facts.state.needs_member_id();
-        if needs_member_id || facts.boot.is_some() {
+        if needs_member_id || facts.state == DirectoryState::Removed || facts.boot.is_some() {
             let former = former_peers(directory, facts.state);
             facts.has_seeds |= !former.is_empty();
             let (all, urls) = ([&seeds[..], &former].concat(), &config.advertise_peer_urls);

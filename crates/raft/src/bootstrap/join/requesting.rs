@@ -9,11 +9,11 @@ use store::MemberId;
 use super::policy::StartMode;
 use super::probe::{SeedResponse, request_join_at};
 use super::space::SpaceNeeded;
-use super::{JoinProcedure, JoinProgress, RoundOutcome};
+use super::{JoinProcedure, JoinProgress, PAUSE_MAX, RoundOutcome};
 use crate::bootstrap::start::StartError;
 use crate::bootstrap::start_fault::StartFault;
 use crate::model::fail_point::fail_point;
-use crate::model::join_request::{JoinRequest, JoinRequestKind, JoinResponse};
+use crate::model::join_request::{JoinRequest, JoinRequestKind, JoinResponse, NAME_REMOVED};
 use crate::model::marker::ProcessIdentity;
 use crate::model::milestone::Milestone;
 use crate::model::url_match::{DNS_WAIT, match_urls};
@@ -105,6 +105,7 @@ impl JoinProcedure<'_> {
                     });
                 }
                 Ok(JoinResponse::IncarnationTaken) => return self.renew_incarnation(&directory),
+                Ok(JoinResponse::NameRemoved) => return Ok(self.name_removed()),
                 Ok(JoinResponse::Refuse { reason }) => return self.refused(&reason),
                 Err(error) => {
                     last =
@@ -210,6 +211,16 @@ impl JoinProcedure<'_> {
         let reason = "this data directory's incarnation has already joined from another address; retrying with a new \
          incarnation";
         Ok(RoundOutcome::after(reason.to_owned()))
+    }
+
+    /// A self-healing member asks again like a standby, because its name may be taken off the leader's list.
+    fn name_removed(&self) -> RoundOutcome {
+        if self.policy.mode == StartMode::Boot {
+            let reason = format!("standby: {NAME_REMOVED}");
+            return RoundOutcome::Standby { reason, pause: PAUSE_MAX };
+        }
+        tracing::warn!("join request rejected: {NAME_REMOVED}");
+        self.stay_out()
     }
 
     /// Handles a rejection. It may be temporary: the member with the same name may stop, or a member may be

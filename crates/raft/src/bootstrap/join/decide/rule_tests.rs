@@ -258,6 +258,45 @@ fn rule_5_scaled_in_member_does_not_rejoin() {
 }
 
 #[test]
+fn rule_5_scaled_in_member_with_damaged_data_rejoins_only_when_named() {
+    let told = [running(&[2, 3], Running { scaled_in: vec![1], ..quorum() })];
+    let rolled_back = DirectoryState::RolledBack { last: (1, 1) };
+    assert_eq!(plainly(Corrupt, &told), JoinAction::Retire);
+    assert_eq!(plainly(rolled_back, &told), JoinAction::StayOut);
+    for state in [Corrupt, rolled_back] {
+        assert_eq!(decided(state, &told, |it| it.platform.desired_names = names("a")), CLAIM);
+    }
+}
+
+/// As when `quoratectl cluster up` adds a removed host again: it archives the data first.
+#[test]
+fn rule_5_does_not_apply_to_an_empty_directory() {
+    let told = [running(&[2, 3], Running { scaled_in: vec![1], ..quorum() })];
+    assert_eq!(plainly(New, &told), CLAIM);
+}
+
+#[test]
+fn rule_5_applies_to_a_member_that_has_only_seeds() {
+    let with_seeds = |state, answers: &[SeedResponse]| {
+        evaluated(state, answers, |_| {}, |now| decide(&JoinInputs { boot: None, ..*now }))
+    };
+    let scaled_in = [running(&[2, 3], Running { scaled_in: vec![1], ..quorum() })];
+    assert_eq!(with_seeds(Removed, &scaled_in), JoinAction::StayOut);
+    assert_eq!(with_seeds(Corrupt, &scaled_in), JoinAction::Retire);
+    assert_eq!(with_seeds(Left, &scaled_in), JoinAction::Archive);
+    let dismissed = [running(&[2, 3], Running { dismissed: vec![1], ..quorum() })];
+    assert_eq!(with_seeds(Removed, &dismissed), JoinAction::Archive);
+
+    let mut other = scaled_in;
+    other[0].found.cluster = 9;
+    for answers in [&[][..], &[leaderless()], &other] {
+        waits(&with_seeds(Removed, answers), "no longer belongs");
+    }
+    other[0].found.lineage = Lineage::default().after(CLUSTER, std::iter::empty());
+    assert_eq!(with_seeds(Removed, &other), JoinAction::Archive);
+}
+
+#[test]
 fn rule_6_removed_member_rejoins_when_desired() {
     let told = [running(&[2, 3], Running { dismissed: vec![1], ..quorum() })];
     assert_eq!(plainly(Removed, &told), JoinAction::Archive);

@@ -19,9 +19,15 @@ pub(super) fn of_member(now: &JoinInputs<'_>) -> JoinAction {
         return action;
     }
     if now.state == DirectoryState::Corrupt {
+        if is_scaled_in(now, cluster, member) {
+            return JoinAction::Retire;
+        }
         return corrupt(now, cluster);
     }
     if matches!(now.state, DirectoryState::RolledBack { .. }) {
+        if is_scaled_in(now, cluster, member) {
+            return JoinAction::StayOut;
+        }
         return rolled_back(now, cluster);
     }
     let reports_removal = |peer: &SeedResponse| {
@@ -31,6 +37,18 @@ pub(super) fn of_member(now: &JoinInputs<'_>) -> JoinAction {
         return JoinAction::Retire;
     }
     JoinAction::Resume
+}
+
+/// Whether a scale-in has removed `member`, and no platform has asked for its name since.
+fn is_scaled_in(now: &JoinInputs<'_>, cluster: u64, member: MemberId) -> bool {
+    if let Some(boot) = now.boot
+        && let Some(desired_names) = &boot.platform.desired_names
+        && desired_names.contains(&boot.agent.name)
+    {
+        return false;
+    }
+    let peers = now.answers.iter().filter(|peer| peer.found.cluster == cluster);
+    peers.filter_map(SeedResponse::running).any(|report| report.scaled_in.contains(&member.0))
 }
 
 fn rolled_back(now: &JoinInputs<'_>, cluster: u64) -> JoinAction {
@@ -47,7 +65,7 @@ fn rolled_back(now: &JoinInputs<'_>, cluster: u64) -> JoinAction {
 pub(super) fn of_former_member(now: &JoinInputs<'_>) -> JoinAction {
     let has_left = now.state == DirectoryState::Left;
     let Some((boot, (cluster, member))) = now.boot.zip(now.own) else {
-        return if has_left && !now.has_seeds { JoinAction::StayOut } else { JoinAction::Archive };
+        return of_former_member_with_seeds(now);
     };
     if boot.platform.excludes(&boot.agent.name) {
         return JoinAction::StayOut;
@@ -60,26 +78,46 @@ pub(super) fn of_former_member(now: &JoinInputs<'_>) -> JoinAction {
         return action;
     }
     let Some(peer) = now.quorate(cluster) else {
-        return JoinAction::Wait(format!(
-            "this member no longer belongs to cluster {cluster:x} and is waiting for a cluster with a quorum \
-             to answer; start that cluster's members, or correct --join-seeds"
-        ));
+        return await_former_cluster(cluster);
     };
     if is_desired_by_name {
         return JoinAction::Archive;
     }
-    let reports = || now.answers.iter().filter_map(SeedResponse::running);
-    if reports().any(|report| report.scaled_in.contains(&member.0)) {
+    if is_scaled_in(now, cluster, member) {
         return JoinAction::StayOut;
     }
     // The leader evicts a joining member that does not catch up, and records that like an operator's removal.
     if boot.was_removed_without_data {
         return JoinAction::Archive;
     }
-    if reports().any(|report| report.dismissed.contains(&member.0)) {
+    let mut reports = now.answers.iter().filter_map(SeedResponse::running);
+    if reports.any(|report| report.dismissed.contains(&member.0)) {
         return of_dismissed(now, boot, member, peer);
     }
     JoinAction::Archive
+}
+
+/// Decides outside self-healing mode. A member that has left by itself is restarted only in order to rejoin.
+fn of_former_member_with_seeds(now: &JoinInputs<'_>) -> JoinAction {
+    if now.state == DirectoryState::Left {
+        return if now.has_seeds { JoinAction::Archive } else { JoinAction::StayOut };
+    }
+    let Some((cluster, member)) = now.own else { return JoinAction::Archive };
+    if is_scaled_in(now, cluster, member) {
+        return JoinAction::StayOut;
+    }
+    // Only the cluster knows the reason for the removal, and an archived directory could no longer ask for it.
+    if now.quorate(cluster).is_none() && !now.is_over(cluster) {
+        return await_former_cluster(cluster);
+    }
+    JoinAction::Archive
+}
+
+fn await_former_cluster(cluster: u64) -> JoinAction {
+    JoinAction::Wait(format!(
+        "this member no longer belongs to cluster {cluster:x} and is waiting for a cluster with a quorum \
+         to answer; start that cluster's members, or correct --join-seeds"
+    ))
 }
 
 /// Decides for a `member` that an operator has removed. `peer` is in its cluster and has a quorum.
