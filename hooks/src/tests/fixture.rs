@@ -84,7 +84,7 @@ pub(super) fn unit(number: u32, others: &[u32]) -> Facts {
 }
 
 /// A ready member, together with `others`, of a cluster bootstrapped by `etcd/0`.
-pub(super) fn member(number: u32, others: &[u32]) -> Facts {
+pub(crate) fn member(number: u32, others: &[u32]) -> Facts {
     let mut facts = unit(number, others);
     set_app(&mut facts, &[("token", "T"), ("founder", "etcd/0"), ("cluster-id", CLUSTER)]);
     facts.service = ServiceState::Up;

@@ -203,7 +203,7 @@ impl Executor<'_> {
     fn write_bootstrap(&self, settings: &Settings) -> Result<bool, FileError> {
         let paths = &self.facts.paths;
         let is_new = files::write(&paths.bootstrap_env(), &settings.bootstrap_env(), MEMBER_MODE)?;
-        files::write(&paths.seeds(), &settings.seeds_file(), PUBLIC_MODE)?;
+        super::removed_units::write_seeds_file(self.facts, settings)?;
         Ok(is_new)
     }
 

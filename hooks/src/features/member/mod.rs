@@ -9,6 +9,7 @@ mod execute;
 mod leave;
 mod read;
 pub(crate) mod removal;
+mod removed_units;
 mod rollout;
 
 pub(crate) use decide::decide;

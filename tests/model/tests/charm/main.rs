@@ -26,6 +26,7 @@ mod packed;
 mod readme;
 mod rebuild;
 mod relations;
+mod removed_units;
 mod safety;
 mod scale;
 mod seeds;

@@ -104,7 +104,8 @@ impl World {
         if 2 * rest.iter().filter(|voter| links.contains(&(id, **voter))).count() <= rest.len() {
             return refusal("unsafe");
         }
-        cluster.entries.remove(&removed);
+        let is_scale_in = words == ["leave"] || words.ends_with(&["--reason", "scale-in"]);
+        cluster.remove(if is_scale_in { "scale-in" } else { "operator" }, |id, _| id == removed);
         if removed == id {
             fs::write(member.data_dir().join("member/left"), "").unwrap();
             let member = self.members.get_mut(name).unwrap();
@@ -142,6 +143,12 @@ impl World {
             () if has_missing_voter => "degraded",
             () => "healthy",
         };
+        let tombstones: Vec<Value> = view
+            .and(cluster)
+            .into_iter()
+            .flat_map(|cluster| &cluster.tombstones)
+            .map(|(id, (name, reason))| json!({ "id": hex(*id), "name": name, "reason": reason }))
+            .collect();
         json!({
             "name": member.variable("ETCD_NAME"), "version": "0.4.0", "etcd_version": "3.7.1",
             "began_s": (self.epoch + member.began).as_secs(),
@@ -151,6 +158,7 @@ impl World {
             "is_learner": view.zip(own).and_then(|(view, id)| view.get(&id)).is_some_and(|entry| entry.is_learner),
             "is_ready": member.is_ready, "revision": cluster.map_or(0, |cluster| cluster.data.revision),
             "members": view.into_iter().flatten().map(describe).collect::<Vec<_>>(),
+            "tombstones": tombstones,
             "health": (member.state == State::Member).then_some(health),
             "certificates_read_ms": (!member.variable("ETCD_CERT_FILE").is_empty()).then(|| (self.epoch + member.read_at).as_millis()),
         })

@@ -21,6 +21,8 @@ pub(super) struct Cluster {
     /// The member list, and each member's copy of it, by member ID.
     pub(super) entries: BTreeMap<u64, Entry>,
     pub(super) views: BTreeMap<u64, BTreeMap<u64, Entry>>,
+    /// The name of each removed member and the reason for its removal, by member ID.
+    pub(super) tombstones: BTreeMap<u64, (String, &'static str)>,
     pub(super) leader: Option<u64>,
     leaderless_since: Option<Duration>,
     pub(super) data: Data,
@@ -48,6 +50,18 @@ pub(super) struct Entry {
 impl Cluster {
     pub(super) fn voters(&self) -> impl Iterator<Item = u64> {
         self.entries.iter().filter(|(_, entry)| !entry.is_learner).map(|(id, _)| *id)
+    }
+
+    /// Removes the members that `is_removed` selects, and records their tombstones.
+    pub(super) fn remove(
+        &mut self,
+        reason: &'static str,
+        is_removed: impl Fn(u64, &Entry) -> bool,
+    ) {
+        for (id, entry) in self.entries.iter().filter(|(id, entry)| is_removed(**id, entry)) {
+            self.tombstones.insert(*id, (entry.name.clone(), reason));
+        }
+        self.entries.retain(|id, _| !self.tombstones.contains_key(id));
     }
 
     /// The leader among members with these links: the previous one while it reaches a majority.
@@ -121,21 +135,31 @@ impl World {
         let member = &self.members[name];
         let (own, peer_url) =
             (member.variable("ETCD_NAME").to_owned(), member.peer_url().to_owned());
-        let admits = |seed: &&Member| {
-            seed.is_ready
-                && member.seeds.iter().any(|url| self.reaches(member, seed, url))
-                && self.reaches(seed, member, &peer_url)
+        let answers = |seed: &&Member| {
+            seed.is_ready && member.seeds.iter().any(|url| self.reaches(member, seed, url))
         };
+        if let Some((cluster, id)) = member.removed_identity {
+            let is_peer = |seed: &Member| seed.identity.is_some_and(|(own, _)| own == cluster);
+            if self.members.values().filter(answers).any(is_peer) {
+                self.rejoin_or_stay_out(name, cluster, id);
+            }
+            return;
+        }
+        let admits = |seed: &&Member| answers(seed) && self.reaches(seed, member, &peer_url);
         let identity = if member.variable("ETCD_INITIAL_CLUSTER_STATE") == "new" {
             self.create_cluster(&own, &peer_url, Data { revision: 1, ..Data::default() })
         } else if let Some((cluster, _)) =
             self.members.values().find(admits).and_then(|seed| seed.identity)
         {
+            if self.leader_of(cluster).is_some_and(|leader| leader.refuses(&own)) {
+                self.members.get_mut(name).unwrap().state = State::Left;
+                return;
+            }
             let id = self.new_id();
-            let entries = &mut self.clusters.get_mut(&cluster).unwrap().entries;
+            let joined = self.clusters.get_mut(&cluster).unwrap();
             // A member that lost its disk replaces itself.
-            entries.retain(|_, entry| entry.name != own);
-            entries.insert(
+            joined.remove("replaced", |_, entry| entry.name == own);
+            joined.entries.insert(
                 id,
                 Entry {
                     name: own,
@@ -152,6 +176,22 @@ impl World {
         let member = self.members.get_mut(name).unwrap();
         write_identity(member.data_dir(), identity);
         (member.identity, member.state) = (Some(identity), State::Starting);
+    }
+
+    /// Decides for the removed member `id`, once its cluster has told it the reason.
+    fn rejoin_or_stay_out(&mut self, name: &ServiceName, cluster: u64, id: u64) {
+        let member = self.members.get_mut(name).unwrap();
+        let (_, reason) = self.clusters[&cluster].tombstones[&id];
+        if reason == "scale-in" {
+            member.state = State::Left;
+        } else {
+            member.archive(self.epoch + self.now);
+        }
+    }
+
+    fn leader_of(&self, cluster: u64) -> Option<&Member> {
+        let leader = self.clusters[&cluster].leader?;
+        self.members.values().find(|member| member.identity == Some((cluster, leader)))
     }
 
     /// The pairs of running members that exchange messages. One of the two must know where the other listens now.
@@ -194,11 +234,11 @@ impl World {
         cluster.elect(&links, now);
         let leader = cluster.leader;
         let follows = |id: u64| leader.is_some_and(|leader| links.contains(&(leader, id)));
-        cluster.entries.retain(|id, entry| {
-            !entry.is_learner
-                || leader.is_none()
-                || follows(*id)
-                || now < entry.joined + LEARNER_MAX
+        cluster.remove("operator", |id, entry| {
+            entry.is_learner
+                && leader.is_some()
+                && !follows(id)
+                && now >= entry.joined + LEARNER_MAX
         });
         for member in self.members.values_mut().filter(|member| member.state != State::Left) {
             let Some((_, id)) = member.identity.filter(|(own, _)| *own == cluster_id) else {
@@ -227,7 +267,7 @@ impl World {
                     member.variable("ETCD_ADVERTISE_CLIENT_URLS").clone_into(&mut entry.client_url);
                     member.state = State::Member;
                 }
-                None => member.state = State::Left,
+                None => member.learn_of_removal(),
             }
         }
         self.share_entries(cluster_id);

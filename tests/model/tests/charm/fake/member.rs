@@ -41,6 +41,8 @@ pub(super) struct Member {
     pub(super) state: State,
     /// The cluster ID and the member ID.
     pub(super) identity: Option<(u64, u64)>,
+    /// The identity in the data directory, if that member was removed and the process has yet to learn why.
+    pub(super) removed_identity: Option<(u64, u64)>,
     pub(super) began: Duration,
     pub(super) is_never_ready: bool,
     pub(super) is_ready: bool,
@@ -94,6 +96,7 @@ impl Member {
             variables,
             state: State::Joining,
             identity: None,
+            removed_identity: None,
             began: now,
             is_never_ready,
             is_ready: false,
@@ -111,20 +114,54 @@ impl Member {
                 u64::from_str_radix(text.lines().find_map(|line| line.strip_prefix(key))?, 16).ok()
             };
             member.identity = Some(id("cluster ").zip(id("member "))?);
-            member.state = if member.data_dir().join("member/left").exists() {
-                State::Left
-            } else {
-                State::Starting
-            };
+            member.state = State::Starting;
         }
-        (member.data_dir().is_dir() && member.reload(now)).then_some(member)
+        if !member.data_dir().is_dir() || !member.reload(now) {
+            return None;
+        }
+        if member.data_dir().join("member/left").exists() {
+            if member.seeds.is_empty() {
+                member.state = State::Left;
+            } else {
+                member.archive(now);
+            }
+        } else if member.data_dir().join("member/removed").exists() {
+            member.learn_of_removal();
+        }
+        Some(member)
+    }
+
+    /// Marks the data directory. A real member then exits, and systemd starts it again.
+    pub(super) fn learn_of_removal(&mut self) {
+        // A test may have deleted the directory.
+        let _ = fs::write(self.data_dir().join("member/removed"), "");
+        self.removed_identity = self.identity.take();
+        (self.state, self.is_ready) = (State::Joining, false);
+    }
+
+    /// Archives the data of a former member, in order to join as a new one.
+    pub(super) fn archive(&mut self, now: Duration) {
+        let (_, id) = self.identity.take().or(self.removed_identity.take()).unwrap();
+        let archive = self.data_dir().join(format!("member.old-{}-{id:016x}", now.as_secs()));
+        fs::rename(self.data_dir().join("member"), archive).unwrap();
+        self.state = State::Joining;
+    }
+
+    /// Whether this member, as the leader, refuses a join request with this name.
+    pub(super) fn refuses(&self, name: &str) -> bool {
+        self.seeds_file().lines().any(|line| line.strip_prefix("#!removed ") == Some(name))
+    }
+
+    fn seeds_file(&self) -> String {
+        fs::read_to_string(self.variable("ETCD_JOIN_SEEDS_FILE")).unwrap_or_default()
     }
 
     /// Returns false if a configured file is missing.
     pub(super) fn reload(&mut self, now: Duration) -> bool {
         (self.read_at, self.reload_at) = (now, now + RELOAD_EVERY);
-        let seeds = fs::read_to_string(self.variable("ETCD_JOIN_SEEDS_FILE")).unwrap_or_default();
-        self.seeds = seeds.lines().map(str::to_owned).collect();
+        let seeds = self.seeds_file();
+        self.seeds =
+            seeds.lines().filter(|line| !line.starts_with('#')).map(str::to_owned).collect();
         let files = [
             ("ETCD_CERT_FILE", &mut self.certificate),
             ("ETCD_PEER_CERT_FILE", &mut self.peer_certificate),

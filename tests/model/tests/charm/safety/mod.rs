@@ -19,6 +19,7 @@ pub fn add(suite: &mut Suite<'_>) {
     for seed in operator::REAL_SEEDS {
         suite.case(operator::case_name(seed), move || operator::run(seed));
     }
+    crate::removed_units::add_real(suite);
     cases!(
         suite.fault(),
         handover::data_is_handed_over_while_tls_is_turned_on,

@@ -65,6 +65,7 @@ pub fn add(suite: &mut Suite<'_>) {
     member::add(suite);
     neighbours::add(suite);
     releases::add(suite);
+    crate::removed_units::add_simulated(suite);
     slow_member::add(suite);
     stale_relations::add(suite);
     strict_juju::add(suite);
