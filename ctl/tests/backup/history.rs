@@ -160,6 +160,26 @@ pub async fn an_expired_time_takes_no_earlier_line(server: Server) {
     assert_eq!(fixture.json(&format!("{line} --line 1"))["id"], first["id"]);
 }
 
+pub async fn a_revision_before_a_restore_names_its_timeline(server: Server) {
+    let fixture = Fixture::start(&server).await;
+    let [early, last] = ["a 1", "a 2"].map(|words| fixture.put(words));
+    let first = fixture.back_up("full");
+    let bump = "--bump-revision 1000 --mark-compacted";
+    let (second, _) = fixture.restore(bump).await;
+    second.back_up("full");
+    let middle = second.put("a 3");
+    second.back_up("incremental");
+    fixture.restore(&format!("{bump} --line 2")).await.0.back_up("full");
+
+    let restore = |revision, line: u8| {
+        format!("backup restore --from STORE --data-dir d --revision {revision} --line {line}")
+    };
+    fixture.refuses(&restore(early, 3), "with --line 1");
+    fixture.refuses(&restore(middle, 3), "with --line 2");
+    fixture.refuses(&restore(last + 1, 3), &format!("and timeline 1 ends at revision {last}"));
+    assert_eq!(fixture.json(&restore(early, 1))["id"], first["id"]);
+}
+
 pub async fn a_revoked_lease_is_restored_with_its_ttl(server: Server) {
     let fixture = Fixture::start(&server).await;
     for kind in ["full", "incremental"] {

@@ -37,6 +37,7 @@ pub fn add(suite: &mut Suite) {
         limits::limits_are_restored_although_no_key_changed,
         v2::a_wiped_v2_cluster_begins_a_new_line,
         history::an_expired_time_takes_no_earlier_line,
+        history::a_revision_before_a_restore_names_its_timeline,
         privacy::backups_are_private_whatever_the_umask,
         history::a_revoked_lease_is_restored_with_its_ttl,
         schedule::retention_runs_when_the_store_takes_nothing,

@@ -10,6 +10,7 @@ use crate::format::read::BackupFile;
 use crate::stores::catalog::Catalog;
 use crate::stores::catalog::entry::Entry;
 use crate::stores::catalog::selection::Selection;
+use crate::stores::catalog::timelines::Summary;
 use crate::stores::error::{Error, note};
 use crate::stores::location::scratch::TempBackupFile;
 use crate::stores::repository::store::Store;
@@ -67,7 +68,7 @@ impl Download<'_> {
         for candidate in candidates {
             let outcome = match catalog.chain(candidate) {
                 Ok(chain) if chain.iter().any(|entry| damaged.contains(&entry.id)) => continue,
-                Ok(chain) => self.chain(&chain).await,
+                Ok(chain) => self.chain(catalog, &chain).await,
                 Err(error) => Err(error),
             };
             match outcome {
@@ -117,7 +118,11 @@ impl Download<'_> {
         Ok(leases.into_iter().map(|(id, ttl_s)| (id.0, ttl_s)).collect())
     }
 
-    pub(super) async fn chain(&self, chain: &[Entry]) -> Result<Downloaded, Error> {
+    pub(super) async fn chain(
+        &self,
+        catalog: &Catalog,
+        chain: &[Entry],
+    ) -> Result<Downloaded, Error> {
         let (first, rest) = chain.split_first().expect("a chain starts with a full backup");
         if first.encoding.is_encrypted() {
             self.store.manifest_to_decode(first).await?;
@@ -137,11 +142,33 @@ impl Download<'_> {
         }
         let compacted = BackupFile::open(&full.path()?)?.compacted_revision()?.unwrap_or(0);
         if let Some(revision) = self.selection.revision.filter(|revision| *revision < compacted) {
-            return Err(Error::Other(format!(
-                "revision {revision} is compacted in timeline {}; the next restorable revision is {compacted}",
-                first.line.number
-            )));
+            return Err(too_early(catalog, first.line.number, revision, compacted));
         }
         Ok(Downloaded { last: *rest.last().unwrap_or(first), full, increments })
     }
+}
+
+/// The error for a `revision` before `earliest`, where the history of timeline `line` begins. A restore marks all earlier
+/// revisions as compacted, but their backups are still in an earlier timeline.
+fn too_early(catalog: &Catalog, line: u64, revision: i64, earliest: i64) -> Error {
+    let earlier = Summary::all(catalog, |entry| entry.line.number < line);
+    // A full backup also has the history before its own revision.
+    let nearest = earlier.iter().rfind(|it| it.first.revision <= revision).or(earlier.first());
+    let Some(nearest) = nearest else {
+        return Error::Other(format!(
+            "revision {revision} is compacted in timeline {line}; the next restorable revision is {earliest}"
+        ));
+    };
+    let (other, last) = (nearest.number(), nearest.last.revision);
+    let fact = format!(
+        "timeline {line} has no revision {revision}: its next restorable revision is {earliest}"
+    );
+    if revision > last {
+        return Error::Other(format!(
+            "{fact}, and timeline {other} ends at revision {last} (see backup list)"
+        ));
+    }
+    Error::Other(format!(
+        "{fact}; select timeline {other}, which ends at revision {last}, with --line {other}"
+    ))
 }

@@ -91,7 +91,7 @@ async fn read_members(
     timeline: &Summary,
 ) -> Result<Provenance, Error> {
     for full in catalog.of(timeline.last.line).rev().filter(|entry| entry.is_full()) {
-        match download.chain(&[*full]).await {
+        match download.chain(catalog, &[*full]).await {
             Err(Error::Damaged { .. }) => {}
             chain => return Ok(Provenance::read(&BackupFile::open(&chain?.full.path()?)?)?),
         }
