@@ -18,9 +18,10 @@ use super::types::{
 };
 use super::url::{Scheme, Url};
 use super::value::{self, Value};
-use super::{
-    ReadFile, bootstrap, default_cluster, feature_gates, flags, log, memory, paths, substitutes,
-};
+use super::{ReadFile, bootstrap, default_cluster, feature_gates, flags, log, paths, substitutes};
+
+/// The memory that is assumed where it cannot be read, as on systems without /proc.
+const UNKNOWN_MEMORY_BYTES: u64 = 1 << 30;
 
 /// etcd's default quota.
 const QUOTA_DEFAULT_BYTES: u64 = 2 << 30;
@@ -283,7 +284,7 @@ fn tuning(get: &FlagReader<'_>, read_file: ReadFile<'_>) -> Result<Tuning, Confi
     let batch_interval = get.duration_or_never("backend-batch-interval")?;
     let batch_rows = get.size("backend-batch-limit")?;
     let value_cache_bytes = match get.count("value-cache-bytes")? {
-        0 => memory::available_bytes(read_file) / 4,
+        0 => linux::memory::available_bytes(read_file).unwrap_or(UNKNOWN_MEMORY_BYTES) / 4,
         bytes => bytes,
     };
     Ok(Tuning {

@@ -27,7 +27,6 @@ mod flags_page;
 mod jwt_algorithm;
 pub mod limits;
 mod log;
-mod memory;
 mod paths;
 mod settings;
 mod similar;

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use juju::StorageId;
+use linux::memory::{self, ReadFile};
 
 use super::files::{self, PRIVATE_MODE};
 use crate::model::data::{ARCHIVE_INFIX, Capacity, DataDir, Disk, Owner, Storage, owner_marker};
@@ -153,9 +154,11 @@ fn is_mount_point(location: &Path, mounts: &str) -> bool {
 impl Capacity {
     /// Measures this machine; `None` if that fails. `local` is the data directory of a unit without storage.
     pub fn read(storage: &Storage, local: &Path) -> Option<Self> {
-        let meminfo = fs::read_to_string("/proc/meminfo").ok()?;
-        let total = meminfo.lines().find_map(|line| line.strip_prefix("MemTotal:"))?;
-        let kib: u64 = total.trim().strip_suffix("kB")?.trim().parse().ok()?;
+        Self::read_with(storage, local, &|path| fs::read_to_string(path))
+    }
+
+    fn read_with(storage: &Storage, local: &Path, read_file: ReadFile<'_>) -> Option<Self> {
+        let memory_bytes = memory::available_bytes(read_file)?;
         let path = match storage {
             Storage::Attached(disk) => &disk.location,
             Storage::None | Storage::Attaching(_) => local,
@@ -165,7 +168,7 @@ impl Capacity {
             .find_map(|path| rustix::fs::statvfs(path).ok())
             .filter(|disk| disk.f_blocks > 0)?;
         Some(Self {
-            memory_bytes: kib.saturating_mul(1024),
+            memory_bytes,
             free_bytes: disk.f_bavail.saturating_mul(disk.f_frsize),
             disk_bytes: disk.f_blocks.saturating_mul(disk.f_frsize),
         })
@@ -261,5 +264,25 @@ mod tests {
         fs::write(dir.path().join("a/b/c"), vec![7; 3 << 20]).unwrap();
         let disk_usage = disk_usage(dir.path());
         assert!(disk_usage == "3 MiB" || disk_usage == "4 MiB", "{disk_usage}");
+    }
+
+    #[test]
+    fn capacity_has_the_memory_limit_of_a_container() {
+        for (cgroups, limit_file) in [
+            ("0::/system.slice/jujud.service", "memory.max"),
+            ("4:memory:/", "memory/memory.limit_in_bytes"),
+            ("5:cpu:/\n4:memory:/lxc/one/system.slice", "memory/lxc/one/memory.limit_in_bytes"),
+        ] {
+            let read_file = |path: &Path| match path.to_str().unwrap() {
+                "/proc/meminfo" => Ok("MemTotal: 64000000 kB".to_owned()),
+                "/proc/self/cgroup" => Ok(cgroups.to_owned()),
+                path if path == format!("/sys/fs/cgroup/{limit_file}") => {
+                    Ok("1000000\n".to_owned())
+                }
+                _ => Err(std::io::ErrorKind::NotFound.into()),
+            };
+            let capacity = Capacity::read_with(&Storage::None, &std::env::temp_dir(), &read_file);
+            assert_eq!(capacity.unwrap().memory_bytes, 1_000_000, "{limit_file}");
+        }
     }
 }

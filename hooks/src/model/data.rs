@@ -100,7 +100,7 @@ pub struct Disk {
 /// The resources of a machine, in bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Capacity {
-    /// Total memory.
+    /// Total memory, or the container's limit if that is lower.
     pub memory_bytes: u64,
     /// Free space on the disk of the data directory.
     pub free_bytes: u64,
