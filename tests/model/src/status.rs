@@ -5,6 +5,9 @@ use std::fmt::Write;
 
 use crate::state::{State, Status, app_of};
 
+/// The table of `juju status` cuts a longer message.
+const MESSAGE_CHARS_MAX: usize = 120;
+
 /// The status of the whole model.
 #[derive(Clone, Debug, serde::Serialize)]
 pub struct ModelStatus {
@@ -91,7 +94,7 @@ impl ModelStatus {
                 scale,
                 app.charm.clone(),
                 app.revision.to_string(),
-                app.status.message.clone(),
+                in_table(&app.status.message),
             ]);
         }
         let mut units = vec![
@@ -114,7 +117,7 @@ impl ModelStatus {
                 unit.machine.map_or_else(String::new, |machine| machine.to_string()),
                 unit.address.clone(),
                 unit.ports.join(","),
-                unit.status.message.clone(),
+                in_table(&unit.status.message),
             ];
             units.push(row.to_vec());
         }
@@ -162,6 +165,10 @@ fn worst(app: &str, units: &BTreeMap<String, UnitStatus>) -> Status {
     };
     let of_app = units.iter().filter(|(name, _)| app_of(name) == app).map(|(_, unit)| &unit.status);
     of_app.min_by_key(|status| rank(status)).cloned().unwrap_or_else(|| Status::new("unknown", ""))
+}
+
+fn in_table(message: &str) -> String {
+    message.chars().take(MESSAGE_CHARS_MAX).collect()
 }
 
 fn table(rows: &[Vec<String>]) -> String {
