@@ -10,6 +10,7 @@ use flate2::write::GzEncoder;
 use hooks::Unit;
 use hooks::model::credentials::{ActiveCertificate, CredentialStore, OPERATOR};
 use hooks::model::paths::CLIENT_ARCHIVE;
+use hooks::model::pem::fingerprint;
 use juju::Parameters;
 use tar::{Builder, Header};
 
@@ -27,9 +28,9 @@ const MODE: u32 = 0o600;
 ///
 /// When TLS is off, or the archive cannot be written.
 pub(crate) fn package_client_credentials(unit: &Unit, _parameters: &Parameters) -> Outcome {
-    let store =
+    let stored =
         CredentialStore::read(&unit.paths.credential_store()).map_err(hooks::Error::from)?;
-    let store = store.for_clients();
+    let store = stored.for_clients();
     let Some(active) = store.active(OPERATOR) else {
         return Err(Failure::new(
             "this unit has no client certificate: set option tls or relate endpoint certificates, and wait \
@@ -40,6 +41,7 @@ pub(crate) fn package_client_credentials(unit: &Unit, _parameters: &Parameters) 
     let path = archive_path(unit);
     let written = archive(store, active, &endpoints).and_then(|bytes| write(&path, &bytes));
     written.map_err(|error| Failure::new(format!("cannot write {}: {error}", path.display())))?;
+    record_authority(unit, &stored, active)?;
     let path = path.display().to_string();
     let copy = format!("juju scp {}:{path} .", unit.environment.unit);
     Ok(results([
@@ -48,6 +50,21 @@ pub(crate) fn package_client_credentials(unit: &Unit, _parameters: &Parameters) 
         ("copy.cmd", copy),
         ("endpoints", endpoints),
     ]))
+}
+
+/// Records the CA of the `packaged` certificate, so that the status can say when that CA is retired.
+fn record_authority(
+    unit: &Unit,
+    stored: &CredentialStore,
+    packaged: &ActiveCertificate,
+) -> Result<(), hooks::Error> {
+    let packaged_authority = Some(fingerprint(&packaged.authority));
+    CredentialStore { packaged_authority, ..stored.clone() }
+        .write(&unit.paths.credential_store())?;
+    if stored.is_packaged_ca_retired() {
+        hooks::reconcile(unit)?;
+    }
+    Ok(())
 }
 
 /// The archive goes into the home directory of the user that `juju scp` logs in as, or else into a directory owned by

@@ -3,7 +3,8 @@
 use health::Verdict;
 use hooks::Unit;
 use hooks::model::agent::{AgentStatus, Member, PrefixSize, State};
-use hooks::model::health::{Reason, UnitView, further_findings, judge};
+use hooks::model::health::{Reason, UnitView, further_findings, judge, reaches_no_quorum};
+use hooks::model::status::cause_in;
 use juju::Parameters;
 
 use crate::outcome::{Failure, Outcome, Results, results, status};
@@ -24,8 +25,13 @@ pub(crate) fn health(unit: &Unit, _parameters: &Parameters) -> Outcome {
 fn outcome_of(status: &AgentStatus, units: Option<&UnitView>) -> Outcome {
     let (health, reasons) = judge(status, units);
     let results = describe(status, health, &reasons);
-    if status.state != State::Member {
-        let reason = if status.reason.is_empty() { "no reason given" } else { &status.reason };
+    let is_cut_off = status.state == State::Starting && reaches_no_quorum(status);
+    if status.state != State::Member && !is_cut_off {
+        let reason = if status.reason.is_empty() {
+            "no reason given".to_owned()
+        } else {
+            cause_in(&status.reason)
+        };
         let message = format!(
             "this unit is not a serving member, it is {}: {reason}; run the action on another unit",
             status.state.as_str()
@@ -46,8 +52,8 @@ fn describe(status: &AgentStatus, health: Verdict, reasons: &[Reason]) -> Result
     let advice: Vec<String> = reasons.iter().map(|reason| advice(status, reason)).collect();
     lines.extend(advice.iter().cloned());
     let further = further_findings(status).into_iter();
-    let is_new = |line: &&str| !advice.iter().any(|shown| shown.contains(line));
-    lines.extend(further.filter(is_new).map(str::to_owned));
+    let is_new = |line: &String| !advice.iter().any(|shown| shown.contains(line));
+    lines.extend(further.filter(is_new));
     lines.extend(status.version_notice.clone());
     let summary = format!("cluster is {health}");
     lines.push(summary.clone());
@@ -250,7 +256,7 @@ mod tests {
         status.members[2].is_alive = Some(false);
         let results = outcome_of(&status, None).unwrap();
         assert_eq!(results["cluster"], "degraded");
-        assert!(results["advice"].starts_with("etcd/3 is unreachable: start it"));
+        assert!(results["advice"].starts_with("etcd/3 is unreachable: if this lasts"));
         assert!(results["output"].ends_with("\ncluster is degraded"), "{}", results["output"]);
     }
 

@@ -59,7 +59,7 @@ pub(crate) fn refused(unit: &Unit, what: &str, error: AgentError) -> Failure {
     match error {
         AgentError::NotResponding(_) => not_responding(unit),
         error if error.code() == error_code::NO_QUORUM => Failure::new(format!(
-            "cannot {what}: {error}; start the units that are down (see juju status)"
+            "cannot {what}: {error}; check machines and network (see juju status)"
         )),
         error => Failure::new(format!("cannot {what}: {error}")),
     }

@@ -2,13 +2,20 @@
 
 use std::fmt;
 
-use juju::{Scope, Status};
+use juju::{Level, Scope, Status};
 
 use super::unit::Unit;
+use crate::model::status::StatusWidth;
 
 impl Unit {
-    /// Sets the unit's status at once. `text` comes from [`crate::model::status`].
+    /// Sets the unit's status at once. `text` comes from [`crate::model::status`]. A text that has to be
+    /// shortened is logged in full.
     pub(crate) fn set_status(&self, status: Status, text: impl fmt::Display) -> juju::Result<()> {
-        self.tools.status_set(Scope::Unit, status, &text.to_string())
+        let text = text.to_string();
+        let message = StatusWidth::of_unit(&self.environment.unit, status).fit(&text);
+        if message != text {
+            self.log(Level::Info, &format!("full status: {text}"));
+        }
+        self.tools.status_set(Scope::Unit, status, &message)
     }
 }

@@ -102,6 +102,9 @@ pub struct CredentialStore {
     pub is_renewal_asked: bool,
     /// Set on the Juju leader when action `renew-certificates` asks for a new CA.
     pub is_new_authority_asked: bool,
+    /// Fingerprint of the CA of the certificate that action `package-client-credentials` last handed out on this unit.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub packaged_authority: Option<String>,
     /// The certificates and CAs of the client port, from relation `client-certificates`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub client_port: Option<Box<CredentialStore>>,
@@ -139,6 +142,12 @@ impl CredentialStore {
             Some(port) if self.has_client_ca() => port,
             _ => self,
         }
+    }
+
+    /// True if the client port no longer trusts the credentials that were last packaged on this unit.
+    pub fn is_packaged_ca_retired(&self) -> bool {
+        let Some(packaged) = &self.packaged_authority else { return false };
+        !self.for_clients().trust.iter().any(|pem| fingerprint(pem) == *packaged)
     }
 
     /// The active certificate for a purpose.

@@ -7,6 +7,10 @@ use juju::UnitName;
 
 use super::agent::{AgentStatus, Member, unit_text};
 use super::facts::Facts;
+use super::status::in_juju_terms;
+
+/// Replaces a remedy of the agent that needs a flag or a command.
+const SEE_LOG: &str = "see the unit's journal";
 
 /// Why the cluster is unhealthy. Variants are ordered worst first.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -30,11 +34,11 @@ pub enum Reason {
     Unreachable(Vec<String>),
     /// The member of the given unit responds, but the cluster cannot count on it.
     Impaired(String, Impairment),
-    /// These units were removed and their members are unreachable. The Juju leader removes the members.
+    /// These units were removed, but their members still vote. The Juju leader removes the members.
     Removed(Vec<String>),
     /// These units still have the data of a cluster that was replaced.
     NotRejoined(Vec<String>),
-    /// The agent's own advice, for a problem that has no Juju remedy.
+    /// The agent's own advice, for a problem that the charm does not know.
     Other(String),
 }
 
@@ -57,42 +61,45 @@ impl Reason {
     }
 }
 
-/// One line with the affected units and the remedy.
+/// One line with the affected units and the remedy. An unreachable unit may be down, cut off or only restarting, and
+/// this unit cannot tell which, so no remedy starts or removes a unit.
 impl fmt::Display for Reason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let remedy = "delete keys and run compact, or raise quota-backend-bytes";
+        let free_quota = "delete keys and run compact, or raise quota-backend-bytes";
         match self {
             Self::QuorumLost(removed) => write!(
                 f,
-                "quorum lost, {} removed: run action rebuild-cluster, or action restore",
+                "quorum lost, {} removed: run action rebuild-cluster, or restore",
                 removed.join(", ")
             ),
-            Self::NoQuorum(silent) if silent.is_empty() => f.write_str(
-                "no quorum: wait for a leader election, or start the units that are down",
-            ),
-            Self::NoQuorum(silent) => write!(f, "no quorum, {}", unreachable_text(silent)),
+            Self::NoQuorum(silent) if silent.is_empty() => {
+                f.write_str("no quorum: wait for an election, or check machines and network")
+            }
+            Self::NoQuorum(silent) => {
+                write!(f, "no quorum, {}: check machines and network", unreachable_text(silent))
+            }
             Self::WritesStalled => {
                 f.write_str("writes do not commit: check the units' disks and network")
             }
             Self::Impaired(unit, impairment) => {
-                write!(f, "{unit} {}: {}", impairment.predicate(), impairment.remedy())
+                write!(f, "{unit} {}: {}", impairment.predicate(), remedy(*impairment))
             }
             Self::ClusterCorrupt => f.write_str(
-                "alarm CORRUPT, no majority agrees: save all data, remove the wrong units, run alarm-disarm",
+                "alarm CORRUPT, no majority agrees: save data, remove wrong units, run alarm-disarm",
             ),
             Self::Corrupt(units) => {
                 let units = units.join(", ");
                 write!(f, "alarm CORRUPT, the data of {units} differs: save it, then remove that unit")
             }
-            Self::NoSpace { is_alarm: true } => write!(f, "alarm NOSPACE, no writes: {remedy}"),
-            Self::NoSpace { is_alarm: false } => write!(f, "quota exceeded, no writes: {remedy}"),
-            Self::Other(advice) => f.write_str(advice),
+            Self::NoSpace { is_alarm: true } => write!(f, "alarm NOSPACE, no writes: {free_quota}"),
+            Self::NoSpace { is_alarm: false } => write!(f, "over quota, no writes: {free_quota}"),
+            Self::Other(advice) => f.write_str(&in_juju_terms(advice, SEE_LOG)),
             Self::Unreachable(units) => {
-                write!(f, "{}, or juju remove-unit --force", unreachable_text(units))
+                write!(f, "{}: if this lasts, check machines and network", unreachable_text(units))
             }
             Self::NotRejoined(units) => write!(
                 f,
-                "waiting for {} to rejoin: start, or juju remove-unit --force",
+                "waiting for {} to rejoin: start or remove units that are down",
                 units.join(", ")
             ),
             Self::Removed(units) if units.len() == 1 => {
@@ -106,14 +113,32 @@ impl fmt::Display for Reason {
 }
 
 fn unreachable_text(units: &[String]) -> String {
-    let (verb, them) = if units.len() == 1 { ("is", "it") } else { ("are", "them") };
-    format!("{} {verb} unreachable: start {them}", units.join(", "))
+    format!("{} {} unreachable", units.join(", "), if units.len() == 1 { "is" } else { "are" })
+}
+
+fn remedy(impairment: Impairment) -> &'static str {
+    match impairment {
+        Impairment::LogStalled | Impairment::DatabaseStalled => "repair it, or replace the unit",
+        Impairment::DiskFull => "free or add disk space",
+        Impairment::Lagging => "check its disk and network",
+        Impairment::Shedding => "wait for it to recover",
+        Impairment::Unknown => SEE_LOG,
+    }
+}
+
+/// The impairments of `member` without the effects of a full disk. A write that waits for disk space also counts as a
+/// stall, which the agent lists first.
+fn causes(member: &Member) -> &[Impairment] {
+    if member.impairments.contains(&Impairment::DiskFull) {
+        return &[Impairment::DiskFull];
+    }
+    &member.impairments
 }
 
 /// What Juju adds to a member's view of its cluster.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct UnitView {
-    /// The units that are gone, but still have a member.
+    /// The units that are gone, but still have a voter.
     pub removed: Vec<String>,
     /// The units that stay, and have not followed a restore or a rebuild.
     pub not_rejoined: Vec<String>,
@@ -136,8 +161,9 @@ impl UnitView {
                 );
             }
         }
-        let removed = members.iter().filter(|unit| facts.is_gone(unit));
-        Self { removed: removed.map(ToString::to_string).collect(), not_rejoined }
+        let voters = voters(agent).filter_map(|voter| UnitName::from_member_name(&voter.name));
+        let removed = voters.filter(|unit| facts.is_gone(unit));
+        Self { removed: removed.map(|unit| unit.to_string()).collect(), not_rejoined }
     }
 }
 
@@ -145,7 +171,7 @@ impl UnitView {
 /// list and the alarms, so that every release can be judged.
 pub fn judge(agent: &AgentStatus, units: Option<&UnitView>) -> (Verdict, Vec<Reason>) {
     let findings = health::findings(observed(agent));
-    let voters = agent.members.iter().filter(|one| !one.is_learner).count();
+    let voters = voters(agent).count();
     let split = |missed: &[String]| -> (Vec<String>, Vec<String>) {
         missed
             .iter()
@@ -171,12 +197,9 @@ pub fn judge(agent: &AgentStatus, units: Option<&UnitView>) -> (Verdict, Vec<Rea
                 reasons.push(Reason::NoSpace { is_alarm: !alarms.is_empty() })
             }
             Finding::UnreachableVoters(missed) if quorum(agent) != Quorum::Lost => {
-                let (removed, silent) = split(missed);
+                let (_, silent) = split(missed);
                 if !silent.is_empty() {
                     reasons.push(Reason::Unreachable(silent));
-                }
-                if !removed.is_empty() {
-                    reasons.push(Reason::Removed(removed));
                 }
             }
             // `Reason::NoQuorum` names the unreachable voters, and `further_findings` has all other kinds.
@@ -185,8 +208,13 @@ pub fn judge(agent: &AgentStatus, units: Option<&UnitView>) -> (Verdict, Vec<Rea
     }
     // Release 0.1 reports no verdict, and neither does a member that is starting or leaving.
     let mut verdict = agent.health.unwrap_or_else(|| Verdict::of(&findings));
+    if let Some(units) = units.filter(|units| !units.removed.is_empty() && verdict != Verdict::Down)
+    {
+        reasons.push(Reason::Removed(units.removed.clone()));
+        verdict = Verdict::Degraded;
+    }
     if reasons.is_empty() && verdict != Verdict::Healthy {
-        reasons.push(Reason::Other(agent.advice.join("; ")));
+        reasons.push(Reason::Other(agent.advice.first().cloned().unwrap_or_default()));
     }
     if let Some(units) =
         units.filter(|units| !units.not_rejoined.is_empty() && verdict != Verdict::Down)
@@ -198,7 +226,7 @@ pub fn judge(agent: &AgentStatus, units: Option<&UnitView>) -> (Verdict, Vec<Rea
 }
 
 /// The agent's own lines for the findings that no [`Reason`] expresses, including warnings and those of a newer release.
-pub fn further_findings(agent: &AgentStatus) -> Vec<&str> {
+pub fn further_findings(agent: &AgentStatus) -> Vec<String> {
     let has_reason = |kind| {
         Impairment::of(kind).is_some()
             || matches!(
@@ -213,7 +241,7 @@ pub fn further_findings(agent: &AgentStatus) -> Vec<&str> {
     };
     let further =
         agent.findings.iter().filter(|one| !FindingKind::parse(&one.kind).is_some_and(has_reason));
-    further.map(|one| one.message.as_str()).collect()
+    further.map(|one| in_juju_terms(&one.message, SEE_LOG)).collect()
 }
 
 /// Whether the member of `agent` may restart now. A voter whose liveness is unknown counts as serving, because a
@@ -224,7 +252,46 @@ pub fn may_restart(agent: &AgentStatus) -> StopVerdict<String> {
         return StopVerdict::Safe;
     }
     let own = VoterState::with(own.map_or(&[], |own| &own.impairments));
-    health::may_stop(own, &other_voters(agent, |voter| voter.is_alive != Some(false)))
+    match health::may_stop(own, &other_voters(agent, |voter| voter.is_alive != Some(false))) {
+        StopVerdict::LosesQuorum(unit, state) => {
+            StopVerdict::LosesQuorum(unit.clone(), as_cause(agent, &unit, state))
+        }
+        StopVerdict::OtherFault(unit, state) => {
+            StopVerdict::OtherFault(unit.clone(), as_cause(agent, &unit, state))
+        }
+        verdict => verdict,
+    }
+}
+
+/// The `state` of the voter of `unit` as a status names it. Whether a member may stop must be judged before this,
+/// because a voter with a stalled raft log acknowledges nothing, whatever the cause.
+fn as_cause(agent: &AgentStatus, unit: &str, state: VoterState) -> VoterState {
+    match state {
+        VoterState::Impaired(impairment) => VoterState::Impaired(cause_of(agent, unit, impairment)),
+        state => state,
+    }
+}
+
+/// The full disk of the voter of `unit` if it has one, or else `impairment`.
+pub fn cause_of(agent: &AgentStatus, unit: &str, impairment: Impairment) -> Impairment {
+    let voter = voters(agent).find(|voter| unit_text(&voter.name, &voter.id) == unit);
+    if voter.is_some_and(|voter| causes(voter) == [Impairment::DiskFull]) {
+        return Impairment::DiskFull;
+    }
+    impairment
+}
+
+/// The members that vote, as `agent` knows them.
+pub fn voters(agent: &AgentStatus) -> impl Iterator<Item = &Member> {
+    agent.members.iter().filter(|member| !member.is_learner)
+}
+
+/// True if the member of `agent` reaches too few voters to form a quorum. A member that restarts then may stay in state
+/// `starting`.
+pub fn reaches_no_quorum(agent: &AgentStatus) -> bool {
+    let unreachable = voters(agent).filter(|voter| voter.is_alive == Some(false)).count();
+    let all = voters(agent).count();
+    !agent.is_ready && unreachable > 0 && all - unreachable <= all / 2
 }
 
 /// The entry of the member that sent the status.
@@ -266,9 +333,9 @@ fn observed(agent: &AgentStatus) -> health::Facts<String> {
     let is_member = |id: &str| u64::from_str_radix(id, 16) != Ok(0);
     let missed = agent.members.iter().filter(|one| one.is_alive == Some(false) && !one.is_learner);
     let mut impaired_voters = Vec::new();
-    for voter in agent.members.iter().filter(|one| !one.is_learner) {
+    for voter in voters(agent) {
         impaired_voters
-            .extend(voter.impairments.iter().map(|impairment| (unit(&voter.id), *impairment)));
+            .extend(causes(voter).iter().map(|impairment| (unit(&voter.id), *impairment)));
     }
     health::Facts {
         quorum: quorum(agent),

@@ -18,6 +18,6 @@ pub mod plan;
 pub mod restore;
 pub mod security;
 pub mod settings;
-pub(crate) mod status;
+pub mod status;
 pub mod stored_state;
 pub mod trial;

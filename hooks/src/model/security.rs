@@ -25,6 +25,10 @@ pub struct Security {
     pub problem: Option<String>,
     /// Progress of turning TLS on or off, shown by the Juju leader.
     pub progress: Option<String>,
+    /// True while a CA of the client port is in its grace period, as a new or as a retiring CA.
+    pub is_rotating_ca: bool,
+    /// True if the credentials that were last packaged on this unit are no longer trusted.
+    pub is_packaged_ca_retired: bool,
     /// The URL scheme published to clients and proxies.
     pub scheme: &'static str,
 }
@@ -39,6 +43,8 @@ impl Default for Security {
             waiting: None,
             problem: None,
             progress: None,
+            is_rotating_ca: false,
+            is_packaged_ca_retired: false,
             scheme: Phase::Plain.scheme(),
         }
     }

@@ -1,37 +1,54 @@
 //! What `juju status` shows.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
-use std::path::Path;
 
 use health::Verdict;
 use juju::{Status, UnitName};
 
 use crate::features::member::defaults;
-use crate::model::agent::{AgentStatus, State};
+use crate::model::agent::{AgentStatus, State, unit_text};
 use crate::model::data::Storage;
 use crate::model::databag::status_of;
 use crate::model::facts::{Facts, ServiceState};
-use crate::model::health::{Reason, UnitView, is_quorum_lost, judge};
+use crate::model::health::{Reason, UnitView, is_quorum_lost, judge, reaches_no_quorum, voters};
 use crate::model::plan::{MemberPlan, Outcome, StatusMessage};
+use crate::model::status::{
+    MemberText, StatusWidth, TlsText, UnitText, in_juju_terms, with_unit_prefix,
+};
 use crate::model::stored_state::Leaving;
 
 /// The status that Juju sets when a hook has failed.
 const ERROR: &str = "error";
 
-/// The unit's status. An outage comes first in the message, whatever else needs attention.
+/// The unit's status, which `Unit::set_status` may still shorten. An outage comes first in the message, whatever else
+/// needs attention.
 pub fn unit_status(facts: &Facts, member_plan: &MemberPlan, outcome: &Outcome) -> StatusMessage {
     // A member that cannot leave keeps serving, and its message already describes the quorum.
     if let (MemberPlan::Leave(_), Some(problem)) = (member_plan, &outcome.problem) {
         return (Status::Blocked, problem.clone());
     }
     let (status, line) = most_urgent(facts, member_plan, outcome);
-    let is_down =
-        |agent: &&AgentStatus| agent.state == State::Member && !agent.is_ready && !agent.is_learner;
-    match outcome.agent.as_ref().filter(is_down).map(|agent| member_status(facts, agent).1) {
-        Some(down) if status == Status::Blocked && down != line => {
-            (status, format!("{down}; {line}"))
-        }
-        _ => (status, line),
+    let Some(agent) = outcome.agent.as_ref().filter(|agent| is_down(agent)) else {
+        return (status, line);
+    };
+    let (outage_status, outage) = member_status(facts, agent);
+    if status != Status::Blocked || outage == line {
+        return (status, line);
+    }
+    let width = StatusWidth::of_unit(&facts.unit, status);
+    if outage_status == Status::Blocked {
+        // The outage needs the operator too, and more urgently.
+        return (status, width.both(&outage, &line).unwrap_or(outage));
+    }
+    (status, width.join(&outage, &line))
+}
+
+fn is_down(agent: &AgentStatus) -> bool {
+    match agent.state {
+        State::Member => !agent.is_ready && !agent.is_learner,
+        State::Starting => reaches_no_quorum(agent),
+        _ => false,
     }
 }
 
@@ -41,24 +58,16 @@ fn most_urgent(facts: &Facts, member_plan: &MemberPlan, outcome: &Outcome) -> St
     }
     match member_plan {
         MemberPlan::Leave(Leaving::Removed) | MemberPlan::StayStopped(Leaving::Removed) => {
-            return (Status::Maintenance, "left the cluster; the unit is being removed".to_owned());
+            return (Status::Maintenance, UnitText::Removed.to_string());
         }
         MemberPlan::Leave(Leaving::Storage) | MemberPlan::StayStopped(Leaving::Storage) => {
-            let line = format!(
-                "left the cluster with its storage: juju attach-storage {} STORAGE, or remove the \
-                 unit",
-                facts.unit
-            );
-            return (Status::Blocked, line);
+            return (Status::Blocked, UnitText::LeftWithStorage { unit: &facts.unit }.to_string());
         }
         MemberPlan::Blocked(line) => return (Status::Blocked, line.clone()),
         MemberPlan::Wait(line) => {
-            return match &outcome.problem {
+            return match outcome.problem.as_ref().or(facts.security.problem.as_ref()) {
                 Some(problem) => (Status::Blocked, problem.clone()),
-                None => match &facts.security.problem {
-                    Some(problem) => (Status::Blocked, problem.clone()),
-                    None => (Status::Waiting, line.clone()),
-                },
+                None => (Status::Waiting, line.clone()),
             };
         }
         MemberPlan::Run(_) => {}
@@ -69,40 +78,82 @@ fn most_urgent(facts: &Facts, member_plan: &MemberPlan, outcome: &Outcome) -> St
     if let Some(pending) = &outcome.pending {
         return (Status::Maintenance, pending.clone());
     }
-    if let (None, Some(waiting)) = (&outcome.agent, &outcome.waiting) {
+    let Some(agent) = &outcome.agent else { return service_status(facts, outcome) };
+    match with_security(facts, agent, agent_status(facts, agent, outcome)) {
+        (Status::Active, line) => {
+            with_note(facts, agent, line, most_urgent_note(facts, member_plan, outcome, agent))
+        }
+        shown => shown,
+    }
+}
+
+/// The status of a unit whose member does not respond.
+fn service_status(facts: &Facts, outcome: &Outcome) -> StatusMessage {
+    if let Some(waiting) = &outcome.waiting {
         return (Status::Waiting, waiting.clone());
     }
-    let service = facts.paths.service();
-    let shown = match &outcome.agent {
-        Some(agent) => {
-            with_security(facts, agent, agent_status(facts, agent, outcome.archive.as_deref()))
-        }
-        None if outcome.service == Some(ServiceState::Up) => {
-            (Status::Maintenance, "starting".to_owned())
-        }
-        None if outcome.service.unwrap_or(facts.service) == ServiceState::Up => {
-            let line =
-                format!("the member does not respond: if this lasts, see journalctl -u {service}");
-            (Status::Waiting, line)
-        }
-        None => {
-            (Status::Blocked, format!("service {service} is down: see journalctl -u {service}"))
-        }
-    };
-    let warning = outcome.agent.as_ref().and_then(|agent| defaults::space_warning(facts, agent));
-    let shown = match (shown, warning) {
-        ((Status::Active, line), Some(warning)) => (Status::Active, format!("{line}; {warning}")),
-        (shown, _) => shown,
-    };
-    let hint = outcome.hint.clone().or_else(|| unused_storage(facts, member_plan));
-    let hint = hint.or_else(|| outcome.agent.as_ref()?.version_notice.clone());
-    let waiting = outcome.waiting.clone().map(|line| (Status::Waiting, line));
-    let notes = outcome.backups.iter().chain(&outcome.auth).chain(&waiting);
-    match (shown, notes.max_by_key(|(status, _)| rank(*status)), hint) {
-        ((Status::Active, line), Some((status, note)), _) => (*status, format!("{line}; {note}")),
-        ((Status::Active, line), None, Some(hint)) => (Status::Active, format!("{line}; {hint}")),
-        (shown, ..) => shown,
+    if outcome.service == Some(ServiceState::Up) {
+        return (Status::Maintenance, MemberText::Starting.to_string());
     }
+    let service = &facts.paths.service();
+    if outcome.service.unwrap_or(facts.service) == ServiceState::Up {
+        return (Status::Waiting, UnitText::NotResponding { service }.to_string());
+    }
+    (Status::Blocked, UnitText::ServiceDown { service }.to_string())
+}
+
+/// What else the operator of a serving member should know. Among notes of one status, the first in this list wins.
+fn most_urgent_note(
+    facts: &Facts,
+    member_plan: &MemberPlan,
+    outcome: &Outcome,
+    agent: &AgentStatus,
+) -> Option<StatusMessage> {
+    let security = &facts.security;
+    let advice = |line: Option<String>| line.map(|line| (Status::Active, line));
+    let notes = [
+        advice(defaults::space_warning(facts, agent)),
+        advice(security.is_rotating_ca.then(|| TlsText::RotatingCa.to_string())),
+        outcome.waiting.clone().map(|line| (Status::Waiting, line)),
+        outcome.auth.clone(),
+        outcome.backups.clone(),
+        advice(voters_without_unit(facts, agent)),
+        advice(outcome.hint.clone()),
+        advice(unused_storage(facts, member_plan)),
+        advice(agent.version_notice.as_ref().map(|line| in_juju_terms(line, "finish the refresh"))),
+        advice(security.is_packaged_ca_retired.then(|| TlsText::PackagedCaRetired.to_string())),
+        advice(
+            outcome.archive.as_ref().map(|archive| UnitText::ArchivedData { archive }.to_string()),
+        ),
+    ];
+    notes.into_iter().flatten().min_by_key(|(status, _)| Reverse(rank(*status)))
+}
+
+/// Appends `note` to the `health` of a serving member. Mere advice never displaces the remedy of a
+/// degraded cluster.
+fn with_note(
+    facts: &Facts,
+    agent: &AgentStatus,
+    health: String,
+    note: Option<StatusMessage>,
+) -> StatusMessage {
+    let Some((status, note)) = note else { return (Status::Active, health) };
+    let width = StatusWidth::of_unit(&facts.unit, status);
+    let is_degraded = judge(agent, Some(&UnitView::of(facts, agent))).0 != Verdict::Healthy;
+    if status == Status::Active && is_degraded {
+        return (status, width.both(&health, &note).unwrap_or(health));
+    }
+    (status, width.join(&health, &note))
+}
+
+/// Voters that were added by hand. They count toward the quorum, but the charm neither restarts nor removes them.
+fn voters_without_unit(facts: &Facts, agent: &AgentStatus) -> Option<String> {
+    let has_unit = |name: &str| {
+        UnitName::from_member_name(name).is_some_and(|unit| unit.app() == facts.unit.app())
+    };
+    let others = voters(agent).filter(|voter| !has_unit(&voter.name));
+    let names: Vec<_> = others.map(|voter| unit_text(&voter.name, &voter.id)).collect();
+    (!names.is_empty()).then(|| UnitText::VotersWithoutUnit(&names).to_string())
 }
 
 /// Storage that was added after the member put its data on the root disk. Data is never moved.
@@ -110,12 +161,8 @@ fn unused_storage(facts: &Facts, member_plan: &MemberPlan) -> Option<String> {
     let (Storage::Attached(disk), MemberPlan::Run(run)) = (&facts.storage, member_plan) else {
         return None;
     };
-    (run.claim.data.path != disk.data.path).then(|| {
-        format!(
-            "storage {0} is unused: detach it, then juju add-unit --attach-storage {0}",
-            disk.id
-        )
-    })
+    let is_unused = run.claim.data.path != disk.data.path;
+    is_unused.then(|| UnitText::UnusedStorage { storage: &disk.id }.to_string())
 }
 
 fn problem(facts: &Facts, outcome: &Outcome) -> Option<String> {
@@ -126,36 +173,36 @@ fn problem(facts: &Facts, outcome: &Outcome) -> Option<String> {
     let known = facts.peer.as_ref().and_then(|peer| peer.current_cluster_id());
     match (known.as_deref(), &agent.cluster_id) {
         (Some(known), Some(own)) if known != own && agent.successor_of(known).is_none() => {
-            Some(format!(
-                "this unit's data belongs to cluster {own}, but the application is cluster {known}: remove \
-                 this unit"
-            ))
+            Some(UnitText::OtherCluster { own, known }.to_string())
         }
         _ => None,
     }
 }
 
-fn agent_status(facts: &Facts, agent: &AgentStatus, archive: Option<&Path>) -> StatusMessage {
-    match agent.state {
-        State::Joining if is_cluster_lost(facts) => (Status::Blocked, cluster_lost(archive)),
-        State::Joining => (Status::Waiting, with_reason("joining", &agent.reason)),
-        // A member that restarts without a quorum stays in this state.
-        State::Starting if is_quorum_lost(facts, agent) => member_status(facts, agent),
-        State::Starting | State::Unknown => {
-            (Status::Maintenance, with_reason("starting", &agent.reason))
+fn agent_status(facts: &Facts, agent: &AgentStatus, outcome: &Outcome) -> StatusMessage {
+    let (reason, service) = (agent.reason.as_str(), &facts.paths.service());
+    let (status, text) = match agent.state {
+        State::Member => return member_status(facts, agent),
+        State::Starting if reaches_no_quorum(agent) || is_quorum_lost(facts, agent) => {
+            return member_status(facts, agent);
         }
-        State::Refused => (Status::Blocked, with_reason("cannot start", &agent.reason)),
-        State::Leaving => (Status::Maintenance, "leaving the cluster".to_owned()),
-        State::Left => (Status::Maintenance, "rejoining the cluster".to_owned()),
-        State::Member => member_status(facts, agent),
-    }
+        State::Leaving => return (Status::Maintenance, MemberText::Leaving.to_string()),
+        State::Joining if is_cluster_lost(facts) => {
+            (Status::Blocked, UnitText::ClusterLost { has_archive: outcome.archive.is_some() })
+        }
+        State::Joining => (Status::Waiting, UnitText::Joining { reason }),
+        State::Starting | State::Unknown => (Status::Maintenance, UnitText::Starting { reason }),
+        State::Refused => (Status::Blocked, UnitText::CannotStart { reason, service }),
+        State::Left => (Status::Maintenance, UnitText::Rejoining),
+    };
+    (status, text.to_string())
 }
 
 /// Adds TLS problems and progress to the status of a serving member.
 fn with_security(facts: &Facts, agent: &AgentStatus, shown: StatusMessage) -> StatusMessage {
     let security = &facts.security;
-    if let (Status::Active, Some(line)) = (shown.0, agent.certificate_problems.first()) {
-        return (Status::Blocked, format!("the member cannot load its TLS files: {line}"));
+    if let (Status::Active, Some(reason)) = (shown.0, agent.certificate_problems.first()) {
+        return (Status::Blocked, UnitText::TlsFilesUnusable { reason }.to_string());
     }
     match (shown.0, &security.problem, &security.waiting, &security.progress) {
         (Status::Active, Some(line), ..) => (Status::Blocked, line.clone()),
@@ -168,50 +215,41 @@ fn with_security(facts: &Facts, agent: &AgentStatus, shown: StatusMessage) -> St
 }
 
 fn member_status(facts: &Facts, agent: &AgentStatus) -> StatusMessage {
-    let peers = known_peers(agent.members.len());
-    let (health, reasons) = judge(agent, Some(&UnitView::of(facts, agent)));
+    let voters = voters(agent).count();
+    let (verdict, reasons) = judge(agent, Some(&UnitView::of(facts, agent)));
     let worst = reasons.first();
     if agent.is_learner && worst.is_none_or(|reason| !reason.is_refusing()) {
-        return (Status::Waiting, "joining: catching up".to_owned());
+        return (Status::Waiting, UnitText::CatchingUp.to_string());
     }
-    let Some(reason) = worst else { return (Status::Active, format!("Healthy with {peers}")) };
-    let own = facts.unit.to_string();
-    let (word, status) = match (health, reason) {
-        (_, Reason::QuorumLost(_)) => ("Down", Status::Blocked),
-        (Verdict::Down, _) => ("Down", Status::Waiting),
-        (_, Reason::Impaired(unit, _)) if *unit == own && reason.is_transient() => {
-            ("Degraded", Status::Waiting)
+    let Some(reason) = worst else {
+        return (Status::Active, UnitText::Healthy { voters }.to_string());
+    };
+    let status = status_for(facts, verdict, reason);
+    let line = UnitText::Unhealthy { verdict, voters, reason: &reason.to_string() }.to_string();
+    let width = StatusWidth::of_unit(&facts.unit, status);
+    match &reasons[..] {
+        // Stalled writes have a cause, which names the unit.
+        [Reason::WritesStalled, cause, ..] => (status, width.join(&line, &cause.to_string())),
+        [Reason::Unreachable(_) | Reason::NoQuorum(_), ..] if facts.goal.is_none() => {
+            (status, width.join(&line, &UnitText::GoalStateFails.to_string()))
         }
-        (_, Reason::Impaired(unit, _)) if *unit == own => ("Degraded", Status::Blocked),
-        // This member and the rest of the quorum still serve.
-        (
-            _,
-            Reason::Unreachable(_)
-            | Reason::Impaired(..)
-            | Reason::Removed(_)
-            | Reason::NotRejoined(_)
-            | Reason::Other(_),
-        ) => ("Degraded", Status::Active),
-        _ => ("Degraded", Status::Blocked),
-    };
-    let is_blind =
-        facts.goal.is_none() && matches!(reason, Reason::Unreachable(_) | Reason::NoQuorum(_));
-    let note = if is_blind {
-        "; goal-state fails, so removed units may be missed: see juju debug-log"
-    } else {
-        ""
-    };
-    // Stalled writes have a cause, which names the unit.
-    let cause = match &reasons[..] {
-        [Reason::WritesStalled, cause, ..] => format!("; {cause}"),
-        _ => String::new(),
-    };
-    (status, format!("{word} with {peers}: {reason}{cause}{note}"))
+        _ => (status, line),
+    }
 }
 
-/// `1 known peer`, `3 known peers`; the member itself counts.
-pub fn known_peers(count: usize) -> String {
-    if count == 1 { "1 known peer".to_owned() } else { format!("{count} known peers") }
+/// Whether this unit serves, waits or needs the operator, given the cluster's worst problem.
+fn status_for(facts: &Facts, verdict: Verdict, reason: &Reason) -> Status {
+    let is_own = matches!(reason, Reason::Impaired(unit, _) if *unit == facts.unit.to_string());
+    if matches!(reason, Reason::QuorumLost(_)) {
+        return Status::Blocked;
+    }
+    if verdict == Verdict::Down || (is_own && reason.is_transient()) {
+        return Status::Waiting;
+    }
+    if is_own || reason.is_refusing() {
+        return Status::Blocked;
+    }
+    Status::Active
 }
 
 /// True for a new unit of an application whose cluster was lost with its last units.
@@ -228,19 +266,6 @@ fn is_cluster_lost(facts: &Facts) -> bool {
     });
     let dying = peer.bags_of_dying(facts.goal.as_ref()).map(|(_, bag)| bag);
     are_all_known && !peer.units.values().chain(dying).any(has_it)
-}
-
-fn cluster_lost(archive: Option<&Path>) -> String {
-    let aside = archive.map(|folder| format!(", {} holds archived data", folder.display()));
-    format!(
-        "no unit has the data of this cluster{}: juju add-unit --attach-storage with a retained storage, run \
-         action restore, or redeploy the application",
-        aside.unwrap_or_default()
-    )
-}
-
-fn with_reason(what: &str, reason: &str) -> String {
-    if reason.is_empty() { what.to_owned() } else { format!("{what}: {reason}") }
 }
 
 /// What is known of another unit's status.
@@ -290,7 +315,9 @@ pub fn application_status(
         }
     }
     match worst {
-        (Status::Active, message, _) => (Status::Active, message),
-        (status, message, unit) => (status, format!("{unit}: {message}")),
+        (Status::Active, message, unit) => {
+            (Status::Active, StatusWidth::of_unit(unit, Status::Active).fit(&message))
+        }
+        (status, message, unit) => (status, with_unit_prefix(unit, &message)),
     }
 }

@@ -27,11 +27,11 @@ fn unreachable_member_means_degraded_and_quorum_loss_means_down() {
         "unknown liveness does not count as unreachable"
     );
     view.members[2].is_alive = Some(false);
-    let line = "etcd/2 is unreachable: start it, or juju remove-unit --force";
+    let line = "etcd/2 is unreachable: if this lasts, check machines and network";
     assert_eq!(told(&view), (Verdict::Degraded, line.to_owned()));
     view.members[1].is_alive = Some(false);
     view.is_ready = false;
-    let line = "no quorum, etcd/1, etcd/2 are unreachable: start them";
+    let line = "no quorum, etcd/1, etcd/2 are unreachable: check machines and network";
     assert_eq!(told(&view), (Verdict::Down, line.to_owned()));
 }
 
@@ -95,8 +95,7 @@ fn shown(view: AgentStatus) -> (Status, String) {
 fn impaired_unit_is_blocked_and_the_others_name_it() {
     let line = |unit| {
         format!(
-            "Degraded with 3 known peers: etcd/{unit} cannot write, because its disk is full: free disk space or \
-             enlarge the disk"
+            "Degraded with 3 known peers: etcd/{unit} cannot write, because its disk is full: free or add disk space"
         )
     };
     assert_eq!(shown(with_impaired(0, Impairment::DiskFull)), (Status::Blocked, line(0)));
@@ -136,9 +135,20 @@ fn only_the_faulty_unit_restarts_or_leaves_while_the_quorum_has_no_spare() {
     let facts = member(0, &[1, 2]);
     let verdict = shutdown_verdict(&facts, &with_impaired(2, Impairment::LogStalled));
     let ShutdownVerdict::NeededForQuorum(line) = verdict else { panic!("the member may stop") };
-    assert!(line.contains("1 of 3 voters would remain; etcd/2 has a stalled"), "{line}");
+    assert!(line.contains("without losing quorum, etcd/2 has a stalled"), "{line}");
     let verdict = shutdown_verdict(&facts, &with_impaired(0, Impairment::LogStalled));
     assert_eq!(verdict, ShutdownVerdict::MayStop);
+}
+
+#[test]
+fn full_disk_that_stalls_the_log_is_named_but_still_counts_as_a_stall() {
+    let mut view = with_impaired(2, Impairment::LogStalled);
+    view.members[2].impairments.push(Impairment::DiskFull);
+    let full = Reason::Impaired("etcd/2".to_owned(), Impairment::DiskFull);
+    let verdict = shutdown_verdict(&member(0, &[1, 2]), &view);
+    assert!(matches!(verdict, ShutdownVerdict::NeededForQuorum(line) if line.contains("is full")));
+    view.members[0].impairments = vec![Impairment::DiskFull];
+    assert_eq!(restart_verdict(&view, RestartPurpose::Change), RestartVerdict::Postpone(full));
 }
 
 #[test]

@@ -8,4 +8,5 @@ mod health;
 mod refresh;
 mod rotation;
 mod settling;
+mod status_texts;
 mod statuses;

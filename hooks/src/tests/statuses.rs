@@ -160,12 +160,16 @@ fn cluster_problem_and_remedy_fit_into_juju_status() {
     check(
         &facts,
         Status::Active,
-        &["Degraded with 5 known peers: etcd/3, etcd/14 are unreachable", "--force"],
+        &["Degraded with 5 known peers: etcd/3, etcd/14 are unreachable", "if this lasts"],
     );
     let agent = facts.agent.as_mut().unwrap();
     agent.members[2].is_alive = Some(false);
     agent.is_ready = false;
-    check(&facts, Status::Waiting, &["Down with 5 known peers: no quorum, etcd/2, ", "start them"]);
+    check(
+        &facts,
+        Status::Waiting,
+        &["Down with 5 known peers: no quorum, etcd/2, ", "check machines"],
+    );
 }
 
 #[test]
@@ -201,7 +205,10 @@ fn removed_units_are_not_reported_as_unreachable_and_quorum_loss_blocks() {
     facts.goal.as_mut().unwrap().remove(&"etcd/1".parse().unwrap());
     let (status, message) = shown(&facts);
     assert_eq!(status, Status::Waiting);
-    assert!(message.ends_with("no quorum, etcd/2 is unreachable: start it"), "{message}");
+    assert!(
+        message.ends_with("no quorum, etcd/2 is unreachable: check machines and network"),
+        "{message}"
+    );
     facts.goal.as_mut().unwrap().remove(&"etcd/2".parse().unwrap());
     let (status, message) = shown(&facts);
     assert_eq!(status, Status::Blocked);

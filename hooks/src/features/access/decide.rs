@@ -6,7 +6,7 @@ use json_types::error_code;
 use juju::{Status, UnitName};
 
 use super::admission::{Admission, admit_administrators};
-use super::etcd_client::requests::{Refusal, Requirer};
+use super::etcd_client::requests::{Certificate, Refusal, Request, Requirer};
 use super::options::RootPassword;
 use super::policy::Policy;
 use super::read::{Context, Found};
@@ -181,7 +181,9 @@ impl Context<'_> {
         let refused = refusals.first().map(|one| {
             AccessText::RequestRefused { app: &one.app, reason: &one.reason }.to_string()
         });
-        let warning = warning(store, &state, &admission).map(|line| (Status::Active, line));
+        let warning = incomplete_request(requirers)
+            .or_else(|| warning(store, &state, &admission))
+            .map(|line| (Status::Active, line));
         steps.extend([Step::Publish(Some(state)), Step::Respond(refusals)]);
         let invalid_policy = policy.problem.as_ref().map(ToString::to_string);
         invalid_policy.or(conflict).or(refused).and_then(blocked).or(locked_out).or(warning)
@@ -325,6 +327,21 @@ fn change_users(
         steps.push(Step::GrantAllKeys(passwords.backup, all_keys));
     }
     steps
+}
+
+/// Names an application that asks for a prefix without a certificate. That is no refusal, because the certificate may
+/// still come.
+fn incomplete_request(requirers: &[Requirer]) -> Option<String> {
+    let requirer = requirers.iter().find(|requirer| {
+        // Version 0 has no list of requests, so an empty databag also reads as a request.
+        let is_made = |request: &&Request| requirer.is_v1 || !request.prefix.is_empty();
+        requirer
+            .requests
+            .iter()
+            .filter(is_made)
+            .any(|request| request.certificate == Certificate::Absent)
+    })?;
+    Some(AccessText::RequestWithoutCertificate { app: &requirer.app }.to_string())
 }
 
 /// Something that only the operator can judge.

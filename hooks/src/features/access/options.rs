@@ -48,7 +48,7 @@ pub(crate) enum RootPasswordError {
     UnreadableSecret,
     #[error("the secret has no key root: add it with juju update-secret")]
     MissingKey,
-    #[error("root's password must be one line of 1 to 72 bytes")]
+    #[error("root's password is invalid: use one line of 1 to 72 bytes")]
     InvalidPassword,
 }
 

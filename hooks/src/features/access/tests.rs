@@ -404,7 +404,7 @@ fn existing_user_passes_only_to_the_application_that_the_operator_names() {
         ("", "shop", "shop", "/shop/", "assign it in option etcd-client-users"),
         ("shop=shop", "a", "shop", "/shop/", "another user"),
         ("shop=absent", "a", "absent", "/a/", "another user"),
-        ("", "a", "a", "/shop/cards/", "overlaps that of an existing user"),
+        ("", "a", "a", "/shop/cards/", "overlaps an existing user"),
         ("a=human", "a", "human", "/a/", "another user"),
         ("a=admin", "a", "admin", "/a/", "another user"),
         ("a=shared", "a", "shared", "/a/", "another user"),

@@ -15,9 +15,7 @@ pub(super) const GRACE_S: u64 = 600;
 pub(crate) enum ScheduleError {
     #[error("the backup store is encrypted; {RECIPIENTS_REMEDY}")]
     MissingRecipients,
-    #[error(
-        "no backup contains revision {revision} after {waited_min} min: see journalctl -u {service}"
-    )]
+    #[error("revision {revision} is {waited_min} min old: see journalctl -u {service}")]
     Overdue { revision: u64, waited_min: u64, service: String },
 }
 

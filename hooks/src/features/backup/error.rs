@@ -9,8 +9,7 @@ use crate::model::error::{Error, FileError};
 pub enum BackupError {
     /// No backup location is configured.
     #[error(
-        "no backup location is configured: relate endpoint s3-credentials, azure-credentials or gcs-credentials, or \
-         set option backup-directory"
+        "no backup location: relate s3-credentials, azure-credentials or gcs-credentials, or set backup-directory"
     )]
     NoStore,
     /// The related application has not published a key yet.
@@ -22,9 +21,7 @@ pub enum BackupError {
         endpoint: &'static str,
     },
     /// Both a directory and a bucket are configured.
-    #[error(
-        "two backup locations are configured: reset option backup-directory, or remove relation {endpoint}"
-    )]
+    #[error("two backup locations: reset option backup-directory, or remove relation {endpoint}")]
     DirectoryAndRelation {
         /// This charm's endpoint of the relation.
         endpoint: &'static str,
@@ -38,15 +35,13 @@ pub enum BackupError {
         second: &'static str,
     },
     /// The related application's secret cannot be read.
-    #[error(
-        "relation {endpoint}: cannot read the secret with the keys: check the related application"
-    )]
+    #[error("relation {endpoint}: cannot read the secret with the keys: check the integrator")]
     UnreadableSecret {
         /// This charm's endpoint of the relation.
         endpoint: &'static str,
     },
     /// The related application has published an unusable value.
-    #[error("relation {endpoint}: {error}: correct the related application")]
+    #[error("relation {endpoint}: {error}: correct it there")]
     InvalidSetting {
         /// This charm's endpoint of the relation.
         endpoint: &'static str,
@@ -63,7 +58,7 @@ pub enum BackupError {
     #[error(transparent)]
     Restore(#[from] RestoreError),
     /// A file could not be read or written. Blocks the unit, but does not fail the hook.
-    #[error(transparent)]
+    #[error("{0}; check the disk")]
     File(#[from] FileError),
     /// An unexpected failure, which fails the hook.
     #[error(transparent)]

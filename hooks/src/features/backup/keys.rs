@@ -11,8 +11,7 @@ use crate::model::options::values::text;
 pub(super) const NO_ENCRYPTION: &str = "none";
 
 /// What to do when the public keys are missing or wrong.
-pub(super) const RECIPIENTS_REMEDY: &str =
-    "set option backup-encrypt-to to age public keys (age1...), or to none";
+pub(super) const RECIPIENTS_REMEDY: &str = "set option backup-encrypt-to to age keys or none";
 
 /// quoratectl's limit.
 const RECIPIENTS_MAX: usize = 16;

@@ -47,20 +47,18 @@ pub enum BackupOptionError {
     },
     /// The secret in `backup-user` cannot be read, or lacks a key.
     #[error(
-        "option backup-user: use a secret with the keys username and password, and juju grant-secret it to \
-         this application"
+        "option backup-user: use a secret with the keys username and password, and run juju grant-secret"
     )]
     UnusableUserSecret,
     /// `backup-user` lacks the name or the password, or has a control character.
     #[error("option backup-user: use name:password, or the URI of a secret")]
     InvalidUser,
     /// `backup-encrypt-to` is not a usable list of public keys.
-    #[error("option backup-encrypt-to {0}: use public keys (age1...) from age-keygen, or none")]
+    #[error("option backup-encrypt-to {0}: use age-keygen's public keys, or none")]
     InvalidRecipients(RecipientsError),
     /// The secret in `backup-identity` cannot be read, or lacks its key.
     #[error(
-        "option backup-identity: use the URI of a secret with the key identity, and juju grant-secret it to \
-         this application"
+        "option backup-identity: use the URI of a secret with the key identity, and run juju grant-secret"
     )]
     UnusableIdentitySecret,
 }

@@ -27,8 +27,8 @@ pub(crate) fn decide(facts: &Facts) -> DataLocation {
             DataLocation::Waiting(DataText::Attaching { storage: id }.to_string())
         }
         Storage::None => match noted {
-            Some(noted) if !is_local => {
-                let text = DataText::Detached { data_dir: noted, unit: &facts.unit };
+            Some(_) if !is_local => {
+                let text = DataText::Detached { unit: &facts.unit };
                 DataLocation::Missing(text.to_string())
             }
             _ => claim(facts, local, token),

@@ -9,7 +9,7 @@ use super::defaults;
 use crate::model::agent::{AgentStatus, Member, State};
 use crate::model::data::DataLocation;
 use crate::model::facts::{Facts, PeerRelation, ServiceState};
-use crate::model::health::{Reason, other_voters};
+use crate::model::health::{Reason, cause_of, other_voters};
 use crate::model::plan::{BootstrapPlan, MemberPlan, OrphanedMembers, Plan, Run};
 use crate::model::settings::{Connectivity, Role, Settings};
 use crate::model::status::{MemberText, TlsText};
@@ -295,7 +295,8 @@ pub fn shutdown_verdict(facts: &Facts, agent: &AgentStatus) -> ShutdownVerdict {
     let fault = match may_stop(VoterState::Serving, &others) {
         StopVerdict::Safe | StopVerdict::OtherFault(..) => return ShutdownVerdict::MayStop,
         StopVerdict::LosesQuorum(unit, VoterState::Impaired(impairment)) => {
-            Some(Reason::Impaired(unit, impairment))
+            let cause = cause_of(agent, &unit, impairment);
+            Some(Reason::Impaired(unit, cause))
         }
         StopVerdict::LosesQuorum(..) | StopVerdict::Interrupts => None,
     };

@@ -406,7 +406,7 @@ impl Executor<'_> {
             MemberText::OptionsRolledBack
         } else {
             let remedy = self.release.remedy;
-            MemberText::ReleaseRolledBack { release: &wanted.release, last: &last.release, remedy }
+            MemberText::ReleaseRolledBack { release: &wanted.release, remedy }
         };
         let message = text.to_string();
         self.unit.log(Level::Error, &message);

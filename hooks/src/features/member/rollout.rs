@@ -104,9 +104,10 @@ impl Executor<'_> {
     fn failed_elsewhere(&self, wanted: &Generation, unit: &str) -> String {
         let last = self.stored.running.as_ref().map(|last| last.release.as_str());
         let (release, remedy) = (wanted.release.as_str(), self.release.remedy);
-        let text = match last.filter(|last| *last != release) {
-            Some(last) => MemberText::ReleaseFailedOn { release, unit, last, remedy },
-            None => MemberText::OptionsFailedOn { unit },
+        let text = if last.is_some_and(|last| last != release) {
+            MemberText::ReleaseFailedOn { release, unit, remedy }
+        } else {
+            MemberText::OptionsFailedOn { unit }
         };
         text.to_string()
     }

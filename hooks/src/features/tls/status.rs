@@ -9,10 +9,20 @@ use super::handover::dying_members;
 use super::issuer::ProviderState;
 use super::provider::Refusal;
 use super::unit_databag::UnitDatabag;
-use crate::model::credentials::{CredentialStore, Issuer, MEMBER};
+use crate::model::credentials::{
+    Credential, CredentialStore, Issuer, MEMBER, OPERATOR, relation_purpose,
+};
 use crate::model::phase::Phase;
 use crate::model::security::Security;
 use crate::model::status::{TlsChange, TlsText};
+
+impl AppDatabag {
+    /// True while a new or a retiring CA is in its grace period.
+    pub(super) fn is_rotating_ca(&self) -> bool {
+        let is_in_grace = !self.new_since_s.is_empty() || !self.unneeded_since_s.is_empty();
+        is_in_grace && self.phase.accepts_tls()
+    }
+}
 
 impl Context<'_> {
     pub(super) fn security(
@@ -54,7 +64,9 @@ impl Context<'_> {
                 .map(|active| active.names.common_name.clone()),
             identifies_users: self.auth.is_some(),
             has_client_ca: false,
-            waiting: passing.or_else(|| self.waiting(store, app_databag)),
+            waiting: passing
+                .or_else(|| self.waiting(store, app_databag))
+                .or_else(|| self.unanswered(store, app_databag)),
             problem: problem
                 .or(stopping)
                 .or_else(|| {
@@ -66,6 +78,9 @@ impl Context<'_> {
                 .is_juju_leader
                 .then(|| self.progress(store, app_databag))
                 .flatten(),
+            is_rotating_ca: app_databag.is_rotating_ca(),
+            is_packaged_ca_retired: app_databag.phase.accepts_tls()
+                && store.is_packaged_ca_retired(),
             scheme: app_databag.phase.scheme(),
         }
     }
@@ -75,10 +90,43 @@ impl Context<'_> {
     fn unsigned(&self, refusals: &BTreeMap<String, Refusal>) -> Option<(String, bool)> {
         let first = refusals.get_key_value(MEMBER).or_else(|| refusals.first_key_value());
         let (purpose, refusal) = first?;
-        let subject = if purpose == MEMBER { "this unit" } else { purpose.as_str() };
+        let subject = &self.subject(purpose);
         let text =
             TlsText::Refused { issuer: &self.provider_name(), subject, reason: &refusal.why };
         Some((text.to_string(), refusal.is_transient))
+    }
+
+    /// Describes a CSR to which an issuing provider has not responded, as when a person signs each CSR. The member's
+    /// CSR takes precedence.
+    fn unanswered(&self, store: &CredentialStore, app_databag: &AppDatabag) -> Option<String> {
+        if self.provider_state != ProviderState::Issuing {
+            return None;
+        }
+        let answered = self.answered(store, &self.needs(store, app_databag));
+        let is_open = |(purpose, credential): &(&String, &Credential)| {
+            let Some(request) = credential.to_provider() else { return false };
+            let is_in_use =
+                credential.active.as_ref().is_some_and(|active| active.key == request.key);
+            !is_in_use && !answered.contains_key(*purpose)
+        };
+        let member = store.credentials.get_key_value(MEMBER);
+        let (purpose, _) = member.into_iter().chain(&store.credentials).find(is_open)?;
+        Some(
+            TlsText::Unsigned { issuer: &self.provider_name(), subject: &self.subject(purpose) }
+                .to_string(),
+        )
+    }
+
+    /// Who gets the certificate of this purpose.
+    fn subject(&self, purpose: &str) -> String {
+        let related =
+            self.relations.iter().find(|(relation, _)| relation_purpose(relation) == purpose);
+        match (purpose, related) {
+            (MEMBER, _) => "this unit".to_owned(),
+            (OPERATOR, _) => "the operator".to_owned(),
+            (_, Some((_, app))) => format!("application {app}"),
+            (_, None) => purpose.to_owned(),
+        }
     }
 
     fn waiting(&self, store: &CredentialStore, app_databag: &AppDatabag) -> Option<String> {

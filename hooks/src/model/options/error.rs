@@ -141,9 +141,7 @@ pub enum OptionError {
         remedy: &'static str,
     },
     /// The earlier charm's `bind_with_insecure_http` is set.
-    #[error(
-        "option bind_with_insecure_http is not supported: reset it; option tls decides between http and https"
-    )]
+    #[error("option bind_with_insecure_http is not supported: reset it, and use option tls")]
     InsecureHttp,
     /// An error whose message must name the options as the operator spelled them.
     #[error("{}", respelled(error, renamed))]

@@ -8,6 +8,8 @@ pub(crate) mod values;
 
 use json_types::phrases::ENVIRONMENT_VARIABLE;
 use juju::Config;
+
+use super::status::{MemberText, in_juju_terms};
 use serde::{Deserialize, Serialize};
 
 use values::{boolean, int, text};
@@ -205,6 +207,11 @@ fn extra_args(text: &str) -> Result<Vec<String>, OptionError> {
     Ok(words)
 }
 
+/// True if an option has the same name as the server's `flag`, which is given without dashes.
+pub(crate) fn is_option_named_like(flag: &str) -> bool {
+    OPTION_FLAGS.contains(&(flag, flag))
+}
+
 /// Rewrites the agent's configuration error to name the charm option to change. The charm passes options as environment
 /// variables, and `extra-args` as flags.
 pub fn refusal(reason: &str, options: &Options) -> String {
@@ -213,11 +220,11 @@ pub fn refusal(reason: &str, options: &Options) -> String {
         if let Some((before, after)) =
             reason.split_once(&format!("{ENVIRONMENT_VARIABLE} {variable}: "))
         {
-            return format!("{before}option {option}: {after}");
+            return format!("{before}option {option}: {}", in_juju_terms(after, "correct it"));
         }
     }
     if options.extra_args.is_empty() {
-        format!("the agent rejects the configuration: {reason}")
+        MemberText::SettingsRejected { reason }.to_string()
     } else {
         format!("option extra-args: {reason}")
     }
@@ -361,6 +368,6 @@ mod tests {
         assert_eq!(refusal(variable, &flags), expected);
         let flag = "flag provided but not defined: --bogus";
         assert_eq!(refusal(flag, &flags), format!("option extra-args: {flag}"));
-        assert!(refusal("no disk", &plain).ends_with("rejects the configuration: no disk"));
+        assert!(refusal("no disk", &plain).contains("rejects the configuration: no disk;"));
     }
 }

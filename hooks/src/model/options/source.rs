@@ -30,14 +30,12 @@ pub enum SourceError {
     WrongType(#[from] OptionTypeError),
     /// A release of etcd, which bundles written for the earlier charm specify.
     #[error(
-        "option bin-source names a release of etcd, but this charm runs Quorate, which is etcd-compatible: \
-         reset bin-source and source-sum"
+        "option bin-source names a release of etcd, but this charm runs Quorate: reset bin-source and source-sum"
     )]
     EtcdRelease,
     /// A download is never installed without a checksum.
     #[error(
-        "option source-sum is empty while bin-source is set: set it to the SHA-1, SHA-256 or SHA-512 checksum \
-         of the archive"
+        "option source-sum is empty while bin-source is set: set it to the archive's SHA-1, SHA-256 or SHA-512"
     )]
     MissingChecksum,
     /// `source-sum` does not contain exactly one checksum for the archive.

@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use super::foreign::cause_in;
+use crate::model::agent::unit_text;
 use crate::model::options::values::shown;
 
 /// A problem, a warning or the progress of authentication.
@@ -26,6 +28,9 @@ pub(crate) enum AccessText<'a> {
     RequestRefused {
         app: &'a str,
         reason: &'a str,
+    },
+    RequestWithoutCertificate {
+        app: &'a str,
     },
     NameTaken {
         app: &'a str,
@@ -68,14 +73,19 @@ impl fmt::Display for AccessText<'_> {
         match *self {
             Self::Changing(change) => write!(f, "{change}"),
             Self::AwaitingMembers(change, members) => {
-                write!(f, "{change}: waiting for {}", members.join(", "))
+                let units: Vec<_> = members.iter().map(|name| unit_text(name, "")).collect();
+                write!(f, "{change}, waiting for {}", units.join(", "))
             }
             Self::DisablingAwaitsQuorum => {
                 f.write_str("disabling authentication: waiting for quorum")
             }
             Self::UpdateAwaitsQuorum => f.write_str("cannot update users: waiting for quorum"),
-            Self::UpdateFailed { error } => write!(f, "cannot update users: {error}"),
-            Self::AllKeysNotGranted { error } => write!(f, "cannot grant all keys yet: {error}"),
+            Self::UpdateFailed { error } => {
+                write!(f, "cannot update users: {}; run action health", cause_in(error))
+            }
+            Self::AllKeysNotGranted { error } => {
+                write!(f, "cannot grant all keys yet: {}; run action health", cause_in(error))
+            }
             Self::ReleaseTooOld => f.write_str(
                 "option auth needs a newer release: reset option bin-source or source-sum",
             ),
@@ -84,20 +94,22 @@ impl fmt::Display for AccessText<'_> {
                 f.write_str("relation etcd-client needs authentication: set option auth")
             }
             Self::RequestRefused { app, reason } => {
-                write!(f, "etcd-client: application {app}: {reason}")
+                write!(f, "etcd-client of {app}: {reason}")
+            }
+            Self::RequestWithoutCertificate { app } => {
+                write!(f, "etcd-client: application {app} sent no certificate: set its mtls-cert")
             }
             Self::NameTaken { app, owner, name } => write!(
                 f,
-                "application {app} gets no user: application {owner} took the name {} on etcd-client",
+                "application {app} gets no user, because {owner} took the name {}: remove that etcd-client relation",
                 shown(name)
             ),
             Self::ClientNeedsTls { app } => write!(
                 f,
-                "option auth: application {app} can authenticate only by certificate: set option tls or relate \
-                 endpoint certificates"
+                "application {app} can authenticate only by certificate: set option tls or relate endpoint certificates"
             ),
             Self::AwaitingClientCertificate { app } => {
-                write!(f, "authentication: waiting until application {app} uses its certificate")
+                write!(f, "authentication waits until application {app} uses its certificate")
             }
             Self::V2GuestAccess => f.write_str(
                 "v2 keys are open without credentials: revoke the permissions of v2 role guest",
@@ -108,7 +120,7 @@ impl fmt::Display for AccessText<'_> {
             ),
             Self::SharedCa { app } => write!(
                 f,
-                "application {app} shares the client port's CA, which must not sign other names for it"
+                "application {app} shares the client port's CA: make sure that it gets no other names signed"
             ),
         }
     }

@@ -10,7 +10,7 @@ use juju::{StorageId, UnitName};
 pub(crate) enum DataText<'a> {
     NotMounted { storage: &'a StorageId, location: &'a Path },
     Attaching { storage: &'a StorageId },
-    Detached { data_dir: &'a Path, unit: &'a UnitName },
+    Detached { unit: &'a UnitName },
 }
 
 impl fmt::Display for DataText<'_> {
@@ -18,16 +18,15 @@ impl fmt::Display for DataText<'_> {
         match *self {
             Self::NotMounted { storage, location } => write!(
                 f,
-                "waiting for storage {storage}: nothing is mounted at {} yet",
+                "waiting for storage {storage} at {}: if this lasts, check its mount",
                 location.display()
             ),
             Self::Attaching { storage } => {
                 write!(f, "waiting for Juju to attach storage {storage}")
             }
-            Self::Detached { data_dir, unit } => write!(
+            Self::Detached { unit } => write!(
                 f,
-                "storage data with this member's data ({}) is not attached: juju attach-storage {unit} STORAGE",
-                data_dir.display()
+                "the storage with this member's data is not attached: juju attach-storage {unit} STORAGE"
             ),
         }
     }

@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use super::foreign::cause_in;
 use crate::model::health::Reason;
 
 /// What the member does or waits for, or why a change was not applied. A `remedy` is a [`super::ReleaseRemedy`].
@@ -21,6 +22,9 @@ pub(crate) enum MemberText<'a> {
     CheckTimedOut {
         error: &'a str,
     },
+    SettingsRejected {
+        reason: &'a str,
+    },
     ReleaseRejectsSettings {
         release: &'a str,
         reason: &'a str,
@@ -37,7 +41,6 @@ pub(crate) enum MemberText<'a> {
     OptionsRolledBack,
     ReleaseRolledBack {
         release: &'a str,
-        last: &'a str,
         remedy: &'a str,
     },
     /// The change waits for its second trial.
@@ -48,7 +51,6 @@ pub(crate) enum MemberText<'a> {
     ReleaseFailedOn {
         release: &'a str,
         unit: &'a str,
-        last: &'a str,
         remedy: &'a str,
     },
     Leaving,
@@ -85,17 +87,17 @@ impl fmt::Display for MemberText<'_> {
             Self::AwaitingAddress => f.write_str("waiting for an address from Juju"),
             Self::AwaitingRestartLock => f.write_str("waiting for the restart lock"),
             Self::AlarmPreventsRestart => f.write_str(
-                "cannot restart with the new configuration while an alarm is active: delete keys and run \
-                 action compact, or see action alarm-list",
+                "cannot restart while an alarm is active: delete keys and run action compact, or see action alarm-list",
             ),
             Self::RestartPostponed(fault) => write!(f, "restart postponed, {fault}"),
             Self::UpgradePostponed(fault) => write!(f, "upgrade postponed, {fault}"),
-            Self::CheckTimedOut { error } => write!(f, "cannot check the new settings yet: {error}"),
-            Self::ReleaseRejectsSettings { release, reason, remedy } => {
-                write!(f, "release {release} cannot run here: {reason}; {remedy}")
+            Self::CheckTimedOut { error } => write!(f, "cannot check the new settings yet: {}; wait for the next attempt", cause_in(error)),
+            Self::SettingsRejected { reason } => write!(f, "the agent rejects the configuration: {}; correct the changed options", cause_in(reason)),
+ Self::ReleaseRejectsSettings { release, reason, remedy } => {
+ write!(f, "release {release} cannot run here: {}; {remedy}", cause_in(reason))
             }
             Self::ReleaseUnusable { release, error, remedy } => {
-                write!(f, "release {release} does not work: {error}; {remedy}")
+                write!(f, "release {release} does not work: {}; {remedy}", cause_in(error))
             }
             Self::PortsInUse(ports) => write!(
                 f,
@@ -106,46 +108,38 @@ impl fmt::Display for MemberText<'_> {
                 write!(f, "port {port} is opened by another unit on this machine: change option port")
             }
             Self::RolledBackForPorts(ports) => {
-                write!(f, "{}; rolled back to the previous configuration", Self::PortsInUse(ports))
+                write!(f, "port {} is in use by another program, change rolled back: stop that program or change the option", port_list(ports))
             }
             Self::OptionsRolledBack => f.write_str(
-                "the member did not become ready with this configuration and was rolled back: correct the \
-                 changed options",
+                "the member did not become ready with these options and was rolled back: correct the changed options",
             ),
-            Self::ReleaseRolledBack { release, last, remedy } => {
-                write!(f, "release {release} did not become ready; rolled back to {last}: {remedy}")
+            Self::ReleaseRolledBack { release, remedy } => {
+                write!(f, "release {release} did not become ready and was rolled back: {remedy}")
             }
             Self::TrialInconclusive => f.write_str(
-                "the member did not become ready before or after a rollback: start the other units; the \
-                 change is then tried again",
+                "the member is not ready even after a rollback: check the other units, and the change is then tried again",
             ),
             Self::OptionsFailedOn { unit } => write!(
                 f,
-                "the member of {unit} did not become ready with this configuration, so this unit keeps the \
-                 previous one: correct the changed options"
+                "{unit} did not become ready with these options, so they are skipped here: correct the changed options"
             ),
-            Self::ReleaseFailedOn { release, unit, last, remedy } => write!(
+            Self::ReleaseFailedOn { release, unit, remedy } => write!(
                 f,
-                "release {release} did not become ready on {unit}, this unit keeps {last}: {remedy}"
+                "release {release} did not become ready on {unit}: {remedy}"
             ),
             Self::Leaving => f.write_str("leaving the cluster"),
             Self::HandingOver => {
                 f.write_str("leaving the cluster: waiting for another unit to replicate the data")
             }
-            Self::CannotLeave { serving, voters, fault } => {
-                write!(f, "cannot leave without losing quorum: {serving} of {voters} voters would remain; ")?;
-                match fault {
-                    Some(fault) => write!(f, "{fault}"),
-                    None => f.write_str(
-                        "start the other units, or remove dead ones with juju remove-unit --force",
-                    ),
-                }
-            }
-            Self::QuotaLow { percent, quota_bytes, keeps_all_history } => write!(
+            Self::CannotLeave { fault: Some(fault), .. } => write!(f, "cannot leave without losing quorum, {fault}"),
+ Self::CannotLeave { serving, voters, fault: None } => write!(f,
+ "cannot leave without losing quorum: {serving} of {voters} voters would remain; start or force-remove the units \
+                 that are down"),
+ Self::QuotaLow { percent, quota_bytes, keeps_all_history } => write!(
                 f,
-                "database is at {percent}% of its {} quota: {}, run action compact, or raise quota-backend-bytes",
+                "database is at {percent}% of its {} quota: {}",
                 size(quota_bytes),
-                if keeps_all_history { "set auto-compaction-retention" } else { "delete keys" }
+                if keeps_all_history { "set auto-compaction-retention, or raise the quota" } else { "delete keys, or raise quota-backend-bytes" }
             ),
             Self::DiskTooSmall { disk_bytes, quota_bytes } => write!(
                 f,

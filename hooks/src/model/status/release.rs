@@ -4,6 +4,8 @@ use std::fmt;
 
 use juju::UnitName;
 
+use super::foreign::cause_in;
+
 /// Why the unit does not run the configured release, or advice about it. A `remedy` is a [`ReleaseRemedy`].
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum ReleaseText<'a> {
@@ -44,10 +46,8 @@ pub(crate) enum ReleaseRemedy {
 impl ReleaseRemedy {
     pub(crate) fn as_str(self) -> &'static str {
         match self {
-            Self::Charm => {
-                "refresh the charm to another revision, or set bin-source and source-sum"
-            }
-            Self::Resource => "attach another resource release and set its source-sum",
+            Self::Charm => "refresh the charm, or set bin-source",
+            Self::Resource => "attach another resource release",
             Self::Url => "set another bin-source and source-sum",
         }
     }
@@ -57,21 +57,20 @@ impl fmt::Display for ReleaseText<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let set_checksum = |app| format!("juju config {app} source-sum=\"$(sha256sum FILE)\"");
         match *self {
-            Self::CannotInstall { reason } => write!(f, "cannot install release: {reason}"),
+            Self::CannotInstall { reason } => write!(f, "cannot install release: {}; check the archive and source-sum", cause_in(reason)),
             Self::ResourceIsEtcd => f.write_str(
-                "resource release is a release of etcd, but this charm runs Quorate, which is etcd-compatible: \
-                 reset source-sum",
+                "resource release is a release of etcd, but this charm runs the etcd-compatible Quorate: reset source-sum",
             ),
             Self::NotTriedHere { release, unit, remedy } => write!(
                 f,
-                "release {release} did not become ready on {unit} and is not tried here: {remedy}"
+                "release {release} did not become ready on {unit}: {remedy}"
             ),
             Self::Paused { release, app, number } => write!(
                 f,
-                "refresh to release {release} is paused: check {app}/{number}, then run action resume-refresh"
+                "refresh to release {release} is paused after {app}/{number}: check that unit, then run action resume-refresh"
             ),
             Self::RunsUnverifiedResource { app } => {
-                write!(f, "running the resource release without a checksum: {}", set_checksum(app))
+                write!(f, "the running resource has no checksum: {}", set_checksum(app))
             }
             Self::ResourceNeedsChecksum { app } => {
                 write!(f, "the resource release needs its checksum: {}", set_checksum(app))

@@ -4,6 +4,8 @@ use std::fmt;
 
 use health::Expiry;
 
+use super::foreign::cause_in;
+
 const DAY_S: i64 = 24 * 3600;
 
 /// A problem or the progress of TLS. An `issuer` is `application NAME` or `the Juju leader`.
@@ -14,6 +16,9 @@ pub(crate) enum TlsText<'a> {
     AwaitingTrust { issuer: &'a str },
     UnusableCertificate { issuer: &'a str, reason: &'a str },
     Refused { issuer: &'a str, subject: &'a str, reason: &'a str },
+    Unsigned { issuer: &'a str, subject: &'a str },
+    RotatingCa,
+    PackagedCaRetired,
     NotRenewed { issuer: &'a str, expiry: Expiry },
     Changing(TlsChange),
     AwaitingUnits(TlsChange, &'a [String]),
@@ -50,19 +55,22 @@ impl fmt::Display for TlsText<'_> {
                 write!(f, "waiting for units and clients to trust {issuer} (tls-grace)")
             }
             Self::UnusableCertificate { issuer, reason } => {
-                write!(f, "the certificate from {issuer} cannot be used: {reason}")
+                write!(f, "the certificate from {issuer} cannot be used: {}; check the issuer", cause_in(reason))
             }
             Self::Refused { issuer, subject, reason } => {
-                write!(f, "{issuer} refuses to sign a certificate for {subject}: {reason}")
-            }
+                write!(f, "{issuer} refuses the CSR for {subject}: {}; check the issuer", cause_in(reason))
+ }
+ Self::Unsigned { issuer, subject } => write!(f, "{issuer} has not signed the CSR for {subject}: sign it there, or check the issuer"),
+ Self::RotatingCa => f.write_str("rotating the CA (tls-grace): afterwards, run action package-client-credentials again"),
+ Self::PackagedCaRetired => f.write_str("packaged credentials have a retired CA: run action package-client-credentials on this unit"),
             Self::NotRenewed { issuer, expiry } => write!(
                 f,
-                "this unit's certificate {} and {issuer} has not renewed it: check the issuer's status",
+                "this unit's certificate {} and {issuer} has not renewed it: check the issuer",
                 expiry_text(expiry)
             ),
             Self::Changing(change) => write!(f, "{change}"),
             Self::AwaitingUnits(change, units) => {
-                write!(f, "{change}: waiting for {}", units.join(", "))
+                write!(f, "{change}, waiting for {}", units.join(", "))
             }
             Self::AwaitingClients(change) => {
                 write!(f, "{change}: waiting for clients to switch (tls-grace)")
@@ -72,12 +80,10 @@ impl fmt::Display for TlsText<'_> {
                  certificates",
             ),
             Self::KeptOnForAuth => f.write_str(
-                "TLS stays on while option auth is set, and certificates are not renewed: set option tls, relate \
-                 endpoint certificates, or reset option auth",
+                "option auth keeps TLS on, without renewing certificates: set option tls, relate certificates, or reset auth",
             ),
             Self::CommonNameChanged => f.write_str(
-                "option auth: the peer port accepts every certificate of the CA, because the provider changed the \
-                 common name: make it keep the name, then run action renew-certificates",
+                "the provider changed the common name, which bypasses auth: make it keep the name, then run renew-certificates",
             ),
         }
     }

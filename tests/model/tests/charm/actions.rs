@@ -181,10 +181,10 @@ pub fn actions_with_members_down_say_why_and_what_to_do() {
         (outcome.status == "failed" && is_alone).then_some(outcome)
     });
     assert!(outcome.message.contains("no quorum"), "{}", outcome.message);
-    assert!(outcome.message.contains("start them"), "{}", outcome.message);
+    assert!(outcome.message.contains("check machines and network"), "{}", outcome.message);
     assert_eq!(outcome.results["cluster"], "down");
     let disarm = failed(&etcd, &left, "alarm-disarm", json!({}));
-    assert!(disarm.message.contains("start the units that are down"), "{}", disarm.message);
+    assert!(disarm.message.contains("check machines and network"), "{}", disarm.message);
     let list = done(&etcd, &left, "member-list", json!({}));
     assert_eq!(list.results["members"], "3", "what is known can be shown");
 

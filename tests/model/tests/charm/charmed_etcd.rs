@@ -39,9 +39,9 @@ pub fn guide_for_charmed_etcd_runs_as_printed() {
     }
     let other = etcd.model.relate("other:etcd", "etcd:etcd-client").unwrap();
     let namesake = request(&etcd, "other", "myapp-user", "/myapp/");
-    shows(&etcd, "blocked", "application other: user `myapp-user` exists");
+    shows(&etcd, "blocked", "etcd-client of other: user `myapp-user` exists");
     request(&etcd, "other", "other", "/myapp/");
-    shows(&etcd, "blocked", "overlaps that of an existing user");
+    shows(&etcd, "blocked", "overlaps an existing user");
     etcd.model.remove_relation(other).unwrap();
 
     follow("Move");
@@ -63,7 +63,7 @@ pub fn guide_for_charmed_etcd_runs_as_printed() {
 
     follow("Clean up");
     etcd.model.set_config(APP, &[("etcd-client-all-keys", "")]).unwrap();
-    shows(&etcd, "blocked", "application indexer: the request has no prefix");
+    shows(&etcd, "blocked", "etcd-client of indexer: the request has no prefix");
     assert!(indexer.run(&["get", "private"]).is_err());
     myapp.put("/myapp/key", "new");
     etcd.hooks_never_failed();

@@ -170,13 +170,13 @@ fn never_ready(etcd: &Etcd, archive: &[u8], carried: &str) {
     etcd.model.drain().unwrap();
     let remedy = "set another bin-source and source-sum";
     let release = format!("release {} did not become ready", &sum[..12]);
-    let here = format!("{release}; rolled back to {carried}: {remedy}");
+    let here = format!("{release} and was rolled back: {remedy}");
     let status = etcd.model.status();
     let message = |unit: &String| status.units[unit].status.message.clone();
     let tried: Vec<String> =
         etcd.units().into_iter().filter(|unit| message(unit) == here).collect();
     assert_eq!(tried.len(), 1, "{}", status.to_text());
-    let elsewhere = format!("{release} on {}, this unit keeps {carried}: {remedy}", tried[0]);
+    let elsewhere = format!("{release} on {}: {remedy}", tried[0]);
     let after = pids(etcd);
     for (index, unit) in etcd.units().iter().enumerate() {
         assert_eq!(status.units[unit].status.status, "blocked", "{unit}");
@@ -348,12 +348,17 @@ fn take(etcd: &Etcd, url: &str, sum: &str) {
     etcd.model.drain().unwrap();
 }
 
-/// The message of unit 0, which must be blocked.
+/// The message of unit 0, which must be blocked. If it was shortened, the full text from the log.
 fn blocked(etcd: &Etcd) -> String {
     let shown = etcd.model.status().units["etcd/0"].status.clone();
     assert_eq!(shown.status, "blocked", "{}", shown.message);
     assert!(!shown.message.contains('\n'), "{}", shown.message);
-    shown.message
+    if !shown.message.contains("...") {
+        return shown.message;
+    }
+    let log = etcd.model.log();
+    let full = log.iter().rev().find_map(|line| line.split_once("full status: "));
+    full.expect("a shortened status is logged").1.to_owned()
 }
 
 fn software(etcd: &Etcd, unit: &str) -> PathBuf {

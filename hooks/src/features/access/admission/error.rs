@@ -9,56 +9,42 @@ use crate::model::options::values::shown;
 pub(crate) enum AdmissionError {
     #[error(transparent)]
     Unreadable(UnreadableCertificate),
-    #[error("mtls-cert is not a PEM certificate")]
+    #[error("mtls-cert is not a PEM certificate: correct it")]
     NotPem,
     #[error(
-        "the certificate is too large: use at most {CERTIFICATE_BYTES_MAX} bytes, and {SUBJECT_BYTES_MAX} for \
-         its subject"
+        "the certificate is too large: use at most {CERTIFICATE_BYTES_MAX} bytes, {SUBJECT_BYTES_MAX} for its subject"
     )]
     CertificateTooLarge,
     #[error("mtls-cert is a CA certificate, or X.509 version 1: use a client certificate")]
     CaCertificate,
-    #[error(transparent)]
+    #[error("{0}; use another certificate")]
     Unverifiable(tls::Error),
-    #[error("the certificate needs a common name without control characters")]
+    #[error("the certificate needs a common name: use no control characters")]
     InvalidCommonName,
     #[error("there are already {GRANTS_MAX} users: remove a relation")]
     TooManyUsers,
-    #[error(
-        "user `{}` exists: if it belongs to this application, assign it in option etcd-client-users",
-        shown(name)
-    )]
+    #[error("user `{}` exists: assign it in option etcd-client-users", shown(name))]
     UserExists { name: String },
     #[error("common name `{}` belongs to another user: use another name", shown(name))]
     NameTaken { name: String },
-    #[error("too many common names were used since the members started: use an earlier one")]
+    #[error("too many common names since the members started: use an earlier one")]
     TooManyNames,
     /// No new name or prefix is granted: the invalid option may be meant to protect it.
     #[error("an option of the provider is invalid: see its status")]
     InvalidPolicy,
-    #[error(
-        "the request has no prefix: set one, or add the application to option etcd-client-all-keys"
-    )]
+    #[error("the request has no prefix: set one, or see option etcd-client-all-keys")]
     MissingPrefix,
-    #[error("the prefix must have 1 to {bytes_max} bytes and no control character")]
+    #[error("the prefix is invalid: use 1 to {bytes_max} bytes and no control character")]
     InvalidPrefix { bytes_max: usize },
     #[error("prefix `{}` overlaps that of another application: use another prefix", shown(prefix))]
     PrefixTaken { prefix: String },
     /// An application with all keys may keep its keys there without a reservation.
-    #[error(
-        "prefix `{}` overlaps that of another application: use another prefix, or see option \
-         etcd-client-all-keys",
-        shown(prefix)
-    )]
+    #[error("prefix `{}` overlaps another one: see option etcd-client-all-keys", shown(prefix))]
     WellKnownPrefix { prefix: String },
-    #[error(
-        "prefix `{}` overlaps that of an existing user: use another prefix, or see option etcd-client-users",
-        shown(prefix)
-    )]
+    #[error("prefix `{}` overlaps an existing user's: see option etcd-client-users", shown(prefix))]
     PrefixOfExistingUser { prefix: String },
     #[error(
-        "another application could read the keys in `{}`: remove its relation, or add it to option \
-         etcd-client-all-keys",
+        "another client could read the keys in `{}`: see option etcd-client-all-keys",
         shown(prefix)
     )]
     PrefixExposed { prefix: String },

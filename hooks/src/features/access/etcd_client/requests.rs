@@ -57,12 +57,12 @@ pub(crate) enum Certificate {
 /// Why a requirer's list of requests is invalid.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum DatabagError {
-    #[error("key requests is not a JSON list of requests")]
+    #[error("key requests is not a JSON list of requests: correct it")]
     NotAList,
     #[error("there are {count} requests: use at most {REQUESTS_MAX}")]
     TooManyRequests { count: usize },
     #[error(
-        "each request needs its own request-id, and at most {ID_BYTES_MAX} bytes in it and in salt"
+        "each request needs its own request-id: use at most {ID_BYTES_MAX} bytes, also in salt"
     )]
     InvalidIdOrSalt,
 }

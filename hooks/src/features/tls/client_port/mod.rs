@@ -74,6 +74,7 @@ pub(super) fn reconcile(
         outcome.app_entries.insert(KEY, text);
     }
     outcome.security.has_client_ca = true;
+    outcome.security.is_rotating_ca = app_databag.is_rotating_ca();
     outcome.client_offers = offers;
     outcome.state.client_entries = port.context.client_entries(&store, &app_databag);
     outcome.state.clients = app_databag.clients.unwrap_or_default();

@@ -75,11 +75,7 @@ pub fn lifecycle(juju: Version) {
 
     let set = |pem: &str| etcd.model.set_config("one", &[("cert", pem)]).unwrap();
     set(&pair(&authority, "zero").cert_pem);
-    shows(
-        &etcd,
-        "blocked",
-        "etcd-client: application one: common name `zero` belongs to another user",
-    );
+    shows(&etcd, "blocked", "etcd-client of one: common name `zero` belongs to another user");
     assert_eq!(one.get("/one/key"), "one");
     etcd.model.move_leader(&etcd.others(&etcd.juju_leader())[0]).unwrap();
     let renamed = pair(&authority, "renamed");

@@ -41,7 +41,7 @@ pub fn backups_go_to_a_related_bucket() {
     tell(&[("endpoint", &endpoint), ("bucket", &bucket), ("path", "/prod")]);
     tell(&[KEYS[0], ("secret-key", "mistyped")]);
     etcd.allow_update_status();
-    shows(&etcd, "blocked", "Healthy with 1 known peer; backups are failing: ");
+    shows(&etcd, "blocked", "; backups are failing: ");
     tell(&KEYS);
     etcd.becomes_healthy();
     assert_eq!(etcd.agent(UNIT).unwrap()["began_s"], began, "the member was restarted");

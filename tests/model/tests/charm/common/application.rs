@@ -188,8 +188,8 @@ impl Etcd {
         };
         for unit in &units {
             let shown = &status.units[unit].status;
-            if (shown.status.as_str(), &shown.message)
-                != ("active", &format!("Healthy with {peers}"))
+            if shown.status != "active"
+                || without_reminder(&shown.message) != format!("Healthy with {peers}")
             {
                 return Some(format!("{unit} shows {} \"{}\"", shown.status, shown.message));
             }
@@ -349,8 +349,18 @@ impl Drop for Etcd {
     fn drop(&mut self) {
         if std::thread::panicking() {
             eprintln!("{}", self.diagnostics());
+        } else if let Some(fake) = &self.fake {
+            let unfit = std::mem::take(&mut fake.world().unfit_statuses);
+            assert!(unfit.is_empty(), "too long, or not in Juju's terms: {unfit:#?}");
         }
     }
+}
+
+/// A status message without a reminder that follows from an ordinary operation, such as a restore or a CA rotation.
+pub fn without_reminder(message: &str) -> &str {
+    let reminders = ["; archived data in ", "; rotating the CA", "; packaged credentials"];
+    let found = reminders.iter().find_map(|reminder| message.split_once(reminder));
+    found.map_or(message, |(health, _)| health)
 }
 
 fn is_patient() -> bool {

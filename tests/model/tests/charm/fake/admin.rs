@@ -32,7 +32,7 @@ impl World {
             return failure(3, "no process listens on the socket");
         };
         match (words, member.identity) {
-            (["status"], _) => success(&self.status(member)),
+            (["status"], _) => success(&self.conditions.amend(member, self.status(member))),
             (["leave"], _) if member.state == State::Left => success(&json!({ "state": "left" })),
             // Like a member of release 0.1.
             (["limit" | "recover" | "usage", ..], _) => refusal("unknown-path"),

@@ -245,6 +245,8 @@ impl World {
         to.peer_urls.iter().any(|own| own == url)
             && !from.is_never_ready
             && !to.is_never_ready
+            && !self.conditions.is_cut_off(from)
+            && !self.conditions.is_cut_off(to)
             && (url.starts_with("http:") || has_tls())
     }
 

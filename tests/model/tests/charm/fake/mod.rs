@@ -6,12 +6,14 @@
 
 mod admin;
 mod cluster;
+mod conditions;
 mod member;
 mod quoratectl;
+mod status_rule;
 mod systemd;
 mod users;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
@@ -61,6 +63,10 @@ pub struct World {
     reserved_revision: u64,
     last_id: u64,
     verifier: Verifier,
+    /// Partitions and full disks.
+    pub conditions: conditions::Conditions,
+    /// The status messages that were too long, or named a flag of the server. Any of them fails the case.
+    pub unfit_statuses: BTreeSet<String>,
     /// What the members did, for the report of a failed test.
     pub log: Vec<String>,
     /// Every program that a hook has run, as `etcd/0 systemctl start ...`.
@@ -220,6 +226,9 @@ impl Programs for Machine {
             if let Some((_, root)) = world.power_loss.take_if(|(part, _)| line.contains(*part)) {
                 let address = world.addresses[&root].clone();
                 world.set_machine(&root, address, false);
+            }
+            if name == "status-set" {
+                world.check_status(&call.args);
             }
             world.calls.push(line);
             found

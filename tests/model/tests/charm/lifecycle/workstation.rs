@@ -224,7 +224,8 @@ impl Workstation {
         let healthy = format!("Healthy with {} known peers", units.len());
         for (name, unit) in &units {
             let shown = &unit["workload-status"];
-            if shown["current"] != "active" || shown["message"] != *healthy {
+            let message = shown["message"].as_str().unwrap_or_default();
+            if shown["current"] != "active" || crate::common::without_reminder(message) != healthy {
                 return Err(format!("{name} shows {shown}"));
             }
         }

@@ -82,13 +82,7 @@ fn storage_of_another_application_is_archived_and_named_in_the_status() {
     .unwrap();
     etcd.model.drain().unwrap();
     assert!(is_logged(&etcd, "application shop of model m"));
-    etcd.assert_shows(
-        &unit,
-        &format!(
-            "no unit has the data of this cluster, {} holds archived data",
-            archives(&data_dir)[0].display()
-        ),
-    );
+    etcd.assert_shows(&unit, "no unit has the data of this cluster, only archived data");
 }
 
 fn unit_waits_for_its_storage_and_takes_no_other_disk() {

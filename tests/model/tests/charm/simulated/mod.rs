@@ -7,6 +7,7 @@ mod neighbours;
 mod releases;
 mod slow_member;
 mod stale_relations;
+mod status_messages;
 mod strict_juju;
 
 use std::fs;
@@ -68,6 +69,7 @@ pub fn add(suite: &mut Suite<'_>) {
     crate::removed_units::add_simulated(suite);
     slow_member::add(suite);
     stale_relations::add(suite);
+    status_messages::add(suite);
     strict_juju::add(suite);
     crate::upgrade_endpoints::add(suite);
     for place in faults::places() {

@@ -73,7 +73,7 @@ fn release_that_fails_is_rolled_back_and_not_tried_again() {
         choose(&etcd, content);
         assert!(etcd.model.elapsed() - began < Duration::from_secs(seconds_max), "{content}");
         etcd.update();
-        etcd.assert_shows(UNIT, &format!("{OFFERED} did not become ready; rolled back to charm-"));
+        etcd.assert_shows(UNIT, &format!("{OFFERED} did not become ready and was rolled back"));
         assert_eq!((etcd.calls("systemctl start"), etcd.calls("release fetch")), (2, 1));
         choose_bundled(&etcd);
         etcd.assert_shows(UNIT, HEALTHY);
@@ -90,7 +90,7 @@ fn release_that_a_failed_hook_left_half_installed_is_rolled_back() {
     assert_eq!(running(&etcd), OFFERED);
     etcd.answer("systemctl start", None);
     etcd.model.drain().unwrap();
-    etcd.assert_shows(UNIT, "rolled back to charm-");
+    etcd.assert_shows(UNIT, "was rolled back");
     etcd.store().put("key", "value");
 }
 
@@ -157,7 +157,7 @@ fn unverified_release_of_an_earlier_charm_keeps_running_with_a_hint() {
     etcd.edit_state(|state| state["fetched"]["source"] = "resource 10-1.2 any".into());
     choose_bundled(&etcd);
     etcd.refresh();
-    etcd.assert_shows(UNIT, "running the resource release without a checksum");
+    etcd.assert_shows(UNIT, "the running resource has no checksum");
     etcd.set(&[("source-sum", &"4".repeat(64))]);
     assert_eq!((running(&etcd).as_str(), etcd.calls("systemctl start")), (OFFERED, 1));
     choose_bundled(&etcd);
@@ -225,7 +225,7 @@ fn release_that_failed_on_one_unit_is_tried_on_no_other() {
     let (tried, others): (Vec<_>, Vec<_>) = etcd.units().into_iter().partition(has_failed);
     assert_eq!((tried.len(), etcd.calls("systemctl stop")), (1, 2));
     others.iter().for_each(|unit| {
-        etcd.assert_shows(unit, &format!("did not become ready on {}, this unit keeps", tried[0]))
+        etcd.assert_shows(unit, &format!("did not become ready on {}: ", tried[0]))
     });
     let new = etcd.model.add_units(APP, 1, &[]).unwrap().remove(0);
     etcd.settle("the new unit has joined", |etcd| etcd.member_names(&new).len() == 4);

@@ -100,8 +100,8 @@ pub fn provider_that_signs_rsa_only_says_what_it_refuses() {
         let status = etcd.model.status();
         etcd.units().iter().all(|unit| {
             let shown = &status.units[unit].status;
-            let line = "application ca refuses to sign a certificate for this unit: names outside of \
-                        pki_allowed_domains";
+            let line = "application ca refuses the CSR for this unit: names outside of pki_allowed_domains; \
+                        check the issuer";
             (shown.status.as_str(), shown.message.as_str()) == ("blocked", line)
         })
     });
