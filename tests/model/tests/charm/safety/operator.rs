@@ -53,7 +53,11 @@ pub fn case_name(seed: u64) -> String {
 
 /// Runs one seed. With real processes, the steps are the same in every run, but the timing of parallel hooks is not.
 pub fn run(seed: u64) {
-    let plan = Plan::new(seed, &Catalog::read(is_simulated()));
+    let mut plan = Plan::new(seed, &Catalog::read(is_simulated()));
+    // The step would change the order of hooks in which these seeds found their faults.
+    if REGRESSIONS.contains(&seed) {
+        plan.steps.retain(|(step, _)| !matches!(step, Step::ReplaceRelation));
+    }
     let etcd = Etcd::deployed_on(plan.juju, seed, plan.units, &plan.config);
     etcd.model.deploy_consumer("app", 1).unwrap();
     etcd.model.relate("app:etcd", "etcd:db").unwrap();
@@ -142,6 +146,12 @@ impl Operator<'_> {
                 model.break_tool("goal-state", Some("saas application not found"))
             }
             Step::DropGrants(is_dropping) => model.drop_grants(*is_dropping),
+            // A new client may get no credentials that work until a pending change has ended.
+            Step::ReplaceRelation if etcd.what_is_wrong().is_some() => {}
+            Step::ReplaceRelation => {
+                model.force_remove_relation(model.relation("app", APP).unwrap()).unwrap();
+                model.relate("app:etcd", "etcd:db").unwrap();
+            }
             Step::Set(name, value) => {
                 let value = value.replace(BACKUP_DIRECTORY, self.backups.path().to_str().unwrap());
                 model.set_config(APP, &[(name, &value)]).unwrap();

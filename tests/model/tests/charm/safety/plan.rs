@@ -39,6 +39,8 @@ pub enum Step {
     BreakGoalState,
     /// Whether Juju drops the grants of new secrets.
     DropGrants(bool),
+    /// The relation at `db` is removed by force and made again, which leaves a stale ID.
+    ReplaceRelation,
     Set(String, String),
     Reset(String),
     /// The unit, the action and its parameters.
@@ -150,6 +152,7 @@ impl Planner<'_> {
             6 => Some(Step::Inject(unit, calls, FaultKind::KillHook)),
             7 if juju.major == 3 => Some(Step::BreakGoalState),
             7 => Some(Step::DropGrants(true)),
+            8 => Some(Step::ReplaceRelation),
             _ => None,
         }
     }
