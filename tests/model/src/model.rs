@@ -25,6 +25,7 @@ use crate::run::Runner;
 use crate::server;
 use crate::simulation::{Scheduler, Simulation};
 use crate::state::{Bag, Counters, State};
+use crate::timers::Timers;
 use crate::version::Version;
 
 pub use inspect::Setting;
@@ -145,6 +146,7 @@ impl Model {
             juju: options.juju,
             random: Random::new(options.seed),
             clock: Clock::new(options.seed, options.update_status_every),
+            timers: Timers::new(options.simulation.is_some()),
             model_uuid: format!("00000000-0000-4000-8000-{:012x}", options.seed & 0xffff_ffff_ffff),
             remote_apps: Default::default(),
             apps: BTreeMap::new(),

@@ -11,9 +11,10 @@ use std::time::{Duration, Instant};
 use crate::commit::flush;
 use crate::context::{ActionRun, Context};
 use crate::journal::{End, Entry};
-use crate::server::lock;
+use crate::server::{AGENT_RESTART, POWER_LOSS, lock};
 use crate::simulation::{Pause, SimulatedHook, Simulation};
 use crate::state::{State, app_of, dashed};
+use crate::timers;
 use crate::uniter::{Call, Kind, begin, complete, restart_agent};
 
 /// The Juju agent's own PATH.
@@ -60,7 +61,6 @@ impl Runner {
         action: Option<ActionRun>,
         pause: Option<Pause>,
     ) -> RunResult {
-        let is_action = action.is_some();
         let (id, seen, command) = self.begin(state, unit, call, action);
         let output = self.dir.join("out").join(id.replace(['/', '.'], "-"));
         let (mut stdout, mut stderr) = (String::new(), String::new());
@@ -91,16 +91,22 @@ impl Runner {
         entry.output = format!("{stdout}{stderr}");
         let must_reboot = context.must_reboot;
         let action = context.action.take();
-        if matches!(entry.end, End::Done)
-            && let Err(why) = flush(state, context)
-        {
+        let has_lost_power = context.killed.as_deref() == Some(POWER_LOSS);
+        let has_lost_agent = has_lost_power || context.killed.as_deref() == Some(AGENT_RESTART);
+        // Juju commits what a command wrote, whatever its exit code.
+        let is_command = matches!(call.kind, Kind::Exec(_));
+        let is_committed = entry.end == End::Done || (is_command && !has_lost_agent);
+        if is_committed && let Err(why) = flush(state, context) {
             entry.end = End::Refused(why);
         }
         state.faults.retain(|fault| {
             fault.unit != unit || fault.hook.as_ref().is_some_and(|hook| *hook != call.hook)
         });
-        if !is_action {
-            settle(state, unit, call, seen, &entry.end);
+        match &call.kind {
+            Kind::Exec(_) if entry.end == End::Done || has_lost_power => {}
+            Kind::Exec(job) => timers::fail(state, job),
+            Kind::Action(_) => {}
+            _ => settle(state, unit, call, seen, &entry.end),
         }
         if must_reboot
             && let Some(machine) = state.units.get(unit).map(|unit| unit.machine)
@@ -146,12 +152,19 @@ impl Runner {
         let file = charm.join(folder).join(&call.hook);
         let dispatch = charm.join("dispatch");
         let program = if dispatch.exists() { dispatch } else { file };
-        let command = program.exists().then(|| {
-            let mut command = Command::new(&program);
+        let mut command = match &call.kind {
+            Kind::Exec(job) => {
+                timers::begin(&mut state, job);
+                let mut shell = Command::new("/bin/bash");
+                shell.args(["-c", &job.script]);
+                Some(shell)
+            }
+            _ => program.exists().then(|| Command::new(&program)),
+        };
+        if let Some(command) = &mut command {
             command.env_clear().current_dir(&charm).stdin(Stdio::null());
-            self.environment(&state, unit, call, action.as_ref(), &id, &mut command);
-            command
-        });
+            self.environment(&state, unit, call, action.as_ref(), &id, command);
+        }
         let is_dying =
             state.units.get(unit).is_some_and(|unit| unit.life == crate::state::Lifecycle::Dying);
         let context = Context {
@@ -207,6 +220,9 @@ impl Runner {
             command.env(format!("JUJU_CHARM_{name}_PROXY"), "");
         }
         command.envs(&state.proxies);
+        if matches!(call.kind, Kind::Exec(_)) {
+            command.env("JUJU_HOOK_NAME", "").env_remove("JUJU_DISPATCH_PATH");
+        }
         relation_environment(state, unit, &call.kind, command);
         if let Some(storage) = call.kind.storage() {
             let location = state
@@ -390,6 +406,7 @@ pub(crate) fn reboot(state: &mut State, number: u32) -> crate::error::Result<()>
         machine.power_off();
         machine.power_on()?;
     }
+    state.timers.clear(number);
     let there = |(name, unit): (&String, &crate::state::Unit)| {
         (unit.machine == number).then(|| name.clone())
     };

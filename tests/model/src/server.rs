@@ -8,14 +8,17 @@ use std::sync::{Arc, Mutex};
 use crate::error::{ErrorContext, Result};
 use crate::journal::FaultKind;
 use crate::state::{State, app_of};
-use crate::tools;
 use crate::wire::{Answer, Request};
+use crate::{timers, tools};
 
-/// The name prefix with which simulated system tools report a call. Such calls are only counted.
+/// The name prefix with which simulated system tools report a call.
 pub(crate) const SYSTEM_TOOL: &str = "system:";
 
 /// Why a hook failed whose machine was switched off.
 pub(crate) const POWER_LOSS: &str = "the machine lost power";
+
+/// Why a hook failed whose agent was restarted.
+pub(crate) const AGENT_RESTART: &str = "killed by a restart of the agent";
 
 /// Listens for tools until the model is closed.
 pub(crate) fn listen(socket: &Path, state: Arc<Mutex<State>>) -> Result<()> {
@@ -87,8 +90,8 @@ pub(crate) fn answer(state: &mut State, request: &Request) -> Option<Answer> {
         state.contexts.insert(request.context.clone(), context);
         return None;
     }
-    let answer = if request.tool.starts_with(SYSTEM_TOOL) {
-        Answer::default()
+    let answer = if let Some(tool) = request.tool.strip_prefix(SYSTEM_TOOL) {
+        system_call(state, &context.unit, tool, &request.args)
     } else if !state.juju.has_tool(&request.tool) {
         failure("bad request: unknown command")
     } else if std::mem::take(&mut context.must_fail_tool) {
@@ -106,6 +109,21 @@ pub(crate) fn answer(state: &mut State, request: &Request) -> Option<Answer> {
     }
     state.contexts.insert(request.context.clone(), context);
     Some(answer)
+}
+
+/// The model's part in a call of a system tool: it keeps the timers.
+fn system_call(state: &mut State, unit: &str, tool: &str, args: &[String]) -> Answer {
+    match tool {
+        "systemd-run" => match timers::systemd_run(state, unit, args) {
+            Ok(()) => Answer::default(),
+            Err(why) => failure(&why),
+        },
+        "systemctl" => {
+            timers::systemctl(state, unit, args);
+            Answer::default()
+        }
+        _ => Answer::default(),
+    }
 }
 
 /// Triggers the faults that are due. Returns true if the hook was killed.

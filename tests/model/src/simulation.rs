@@ -16,8 +16,8 @@ use std::time::Duration;
 
 use crate::server::{self, SYSTEM_TOOL, lock};
 use crate::state::State;
-use crate::system;
 use crate::wire::{Answer, Request};
+use crate::{system, timers};
 
 /// The simulated duration of one call of a program.
 const CALL_TIME: Duration = Duration::from_millis(20);
@@ -71,10 +71,14 @@ impl SimulatedHook {
         pause: Pause,
         time_max: Duration,
     ) -> (Option<i32>, String) {
-        let variables: Vec<(OsString, OsString)> = command
+        let mut variables: Vec<(OsString, OsString)> = command
             .get_envs()
             .filter_map(|(name, value)| Some((name.into(), value?.into())))
             .collect();
+        // Of a shell command, only the assignments count: `JUJU_DISPATCH_PATH` names the hook.
+        let script = command.get_args().last().unwrap_or_default().to_string_lossy();
+        let assignments = script.split(' ').filter_map(|word| word.split_once('='));
+        variables.extend(assignments.map(|(name, value)| (name.into(), value.into())));
         let variable = |name: &str| {
             variables.iter().find(|one| one.0 == name).map(|one| one.1.clone()).unwrap_or_default()
         };
@@ -143,6 +147,7 @@ impl SimulatedHook {
         let answer = server::answer(&mut lock(&self.state), &request);
         let answer = answer.unwrap_or_else(|| resume_unwind(Box::new(Killed)));
         Some(match program {
+            _ if timers::is_timer_call(program, args) => answer,
             "systemctl" => self.simulation.systemctl(&self.root, args),
             _ if is_system => match system::apply_files(&self.root, program, args) {
                 Ok(()) => Answer::default(),

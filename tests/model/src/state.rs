@@ -14,6 +14,7 @@ use crate::journal::{Entry, Fault};
 use crate::machine::Machine;
 use crate::random::Random;
 use crate::storage::Storage;
+use crate::timers::Timers;
 use crate::version::Version;
 
 /// Keys and values of a databag, a config, a secret.
@@ -40,6 +41,7 @@ pub(crate) struct State {
     pub juju: Version,
     pub random: Random,
     pub clock: Clock,
+    pub timers: Timers,
     pub model_uuid: String,
     /// Applications in a second model, which consume offers of this one.
     pub remote_apps: BTreeSet<String>,

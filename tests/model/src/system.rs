@@ -6,11 +6,13 @@ use std::process::ExitCode;
 
 use crate::error::{Error, ErrorContext, Result};
 use crate::init::control;
-use crate::server::SYSTEM_TOOL;
-use crate::wire::{Request, call};
+use crate::server::{SYSTEM_TOOL, failure};
+use crate::timers::is_timer_call;
+use crate::wire::{Answer, Request, call};
 
 /// Names on the hooks' PATH.
-pub(crate) const TOOLS: &[&str] = &["systemctl", "systemd-sysusers", "systemd-tmpfiles"];
+pub(crate) const TOOLS: &[&str] =
+    &["systemctl", "systemd-run", "systemd-sysusers", "systemd-tmpfiles"];
 
 /// The system-tool executable: emulates the tool that it was invoked as, on the machine at `QUORATE_CHARM_ROOT`.
 pub fn system_tool() -> ExitCode {
@@ -18,7 +20,11 @@ pub fn system_tool() -> ExitCode {
     let called = args.next().unwrap_or_default();
     let tool = called.rsplit('/').next().unwrap_or_default().to_owned();
     let args: Vec<String> = args.collect();
-    announce(&tool);
+    let answer = announce(&tool, &args);
+    if is_timer_call(&tool, &args) {
+        eprint!("{}", answer.stderr);
+        return ExitCode::from(answer.code);
+    }
     let Some(root) = std::env::var_os("QUORATE_CHARM_ROOT").map(PathBuf::from) else {
         eprintln!(
             "{tool}: QUORATE_CHARM_ROOT is not set: this simulated tool never acts on the real system"
@@ -46,24 +52,22 @@ pub(crate) fn apply_files(root: &Path, tool: &str, args: &[String]) -> Result<()
     })
 }
 
-/// Reports the call to the model, so that it counts as a fault injection point.
-fn announce(tool: &str) {
+/// Reports the call to the model, so that it counts as a fault injection point. Returns the model's answer.
+fn announce(tool: &str, args: &[String]) -> Answer {
     let (Ok(context), Ok(socket)) =
         (std::env::var("JUJU_CONTEXT_ID"), std::env::var("JUJU_AGENT_SOCKET_ADDRESS"))
     else {
-        return;
+        return failure("the simulator keeps timers only for hooks");
     };
     let request = Request {
         context,
         dir: String::new(),
         tool: format!("{SYSTEM_TOOL}{tool}"),
-        args: Vec::new(),
+        args: args.to_vec(),
         stdin: None,
     };
-    if call(&socket, &request).is_err() {
-        // The hook was killed, so the tool must have no effect.
-        std::process::exit(1);
-    }
+    // Without an answer the hook was killed, so the tool must have no effect.
+    call(&socket, &request).unwrap_or_else(|_| std::process::exit(1))
 }
 
 fn systemctl(root: &Path, args: &[String]) -> ExitCode {

@@ -4,6 +4,7 @@ use crate::random::Random;
 use crate::run::Runner;
 use crate::state::{Lifecycle, Relation, Scope, State, Unit, app_of};
 use crate::storage::{self, Stage, Storage};
+use crate::timers::{self, Job};
 
 /// A hook that is due.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -37,6 +38,8 @@ pub(crate) enum Kind {
     Departed(u32, String),
     Broken(u32),
     Action(String),
+    /// A command of `juju-exec`.
+    Exec(Job),
 }
 
 impl std::fmt::Display for Call {
@@ -84,6 +87,10 @@ fn plain(hook: &str, kind: Kind) -> Call {
 pub(crate) fn next(state: &State, random: &mut Random, name: &str) -> Option<Call> {
     let unit = state.units.get(name)?;
     state.apps.get(&unit.app)?.charm.as_ref()?;
+    // Commands run before pending hooks, also on a unit that is dying or in error.
+    if let Some(command) = timers::due(state, name) {
+        return Some(command);
+    }
     if let Some(failure) = &unit.error {
         return Some(failure.call.clone());
     }
@@ -304,6 +311,12 @@ pub(crate) fn complete(state: &mut State, name: &str, call: &Call, seen: u64) {
             }
         }
         Kind::StorageDetaching(id) => storage::release(state, id),
+        Kind::ConfigChanged => {
+            let keys = state.network_keys(name);
+            for bag in state.relations.values_mut().filter_map(|one| one.bags.get_mut(name)) {
+                bag.apply(&keys);
+            }
+        }
         Kind::SecretRemove(id, revision) => {
             state.secrets.entry(id.clone()).and_modify(|secret| {
                 secret.obsolete.insert(*revision);

@@ -185,6 +185,11 @@ impl Version {
         self >= LEADERSHIP_SINCE
     }
 
+    /// The program with which a machine runs a command in a unit's hook context.
+    pub(crate) fn exec_program(self) -> &'static str {
+        if self.major < 3 { "juju-run" } else { "juju-exec" }
+    }
+
     /// Whether an action accepts undeclared parameters when its schema does not set `additionalProperties`.
     pub(crate) fn takes_unknown_params(self) -> bool {
         self.major < 4

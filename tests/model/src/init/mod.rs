@@ -21,6 +21,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use manager::Manager;
+pub(crate) use unit_file::parse_time;
 
 /// Poll interval for services.
 const TICK: Duration = Duration::from_millis(20);

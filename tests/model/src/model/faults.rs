@@ -42,7 +42,7 @@ impl Model {
     pub fn restart_agent(&self, unit: &str) -> Result<()> {
         let mut state = lock(&self.state);
         let machine = state.unit(unit)?.machine;
-        server::kill_hooks(&mut state, machine, "killed by a restart of the agent");
+        server::kill_hooks(&mut state, machine, server::AGENT_RESTART);
         uniter::restart_agent(&mut state, unit);
         Ok(())
     }
@@ -70,8 +70,8 @@ impl Model {
         lock(&self.state).drops_grants = is_dropping;
     }
 
-    /// Gives the machine a new address. Triggers config-changed on the unit and relation-changed on its peers. The old
-    /// address stays reachable until its listener restarts.
+    /// Gives the machine a new address. Triggers config-changed on the unit, and after that hook relation-changed on its
+    /// peers. The old address stays reachable until its listener restarts.
     pub fn change_address(&self, unit: &str) -> Result<Ipv4Addr> {
         let address =
             self.network.lock().unwrap_or_else(std::sync::PoisonError::into_inner).address()?;
@@ -79,20 +79,6 @@ impl Model {
         let number = state.unit(unit)?.machine;
         let machine = state.machines.get_mut(&number).ok_or_else(|| Error::new("no machine"))?;
         machine.set_address(address)?;
-        let units: Vec<String> = state
-            .units
-            .iter()
-            .filter(|(_, unit)| unit.machine == number)
-            .map(|(name, _)| name.clone())
-            .collect();
-        for unit in units {
-            let keys = state.network_keys(&unit);
-            for relation in state.relations.values_mut() {
-                if let Some(bag) = relation.bags.get_mut(&unit) {
-                    bag.apply(&keys);
-                }
-            }
-        }
         Ok(address)
     }
 }

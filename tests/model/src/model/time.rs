@@ -9,11 +9,13 @@ use crate::random::Random;
 use crate::server::lock;
 use crate::state::{Lifecycle, State};
 use crate::tools::secret::run_removals;
-use crate::uniter::{Call, tidy};
-use crate::{server, uniter};
+use crate::uniter::{Call, Kind, tidy};
+use crate::{server, timers, uniter};
 
 /// The number of hooks after which [`Model::drain`] reports that the model does not settle.
 const DRAIN_HOOKS_MAX: u32 = 5_000;
+/// [`Model::drain`] waits for a timer that is due within this time.
+const DRAIN_TIMER_MAX: Duration = Duration::from_secs(5);
 /// Poll interval for a condition while no hook is pending.
 const IDLE: Duration = Duration::from_millis(50);
 /// The longest time that [`Model::step`] lets simulated hooks run, and its equivalent of [`IDLE`].
@@ -162,8 +164,8 @@ impl Model {
             let is_waiting =
                 unit.error.as_ref().is_some_and(|failure| failure.tries > self.options.retries_max);
             if is_up
-                && !is_waiting
                 && let Some(call) = uniter::next(&state, &mut random, name)
+                && (!is_waiting || matches!(call.kind, Kind::Exec(_)))
             {
                 due.push((name.clone(), call));
             }
@@ -183,11 +185,21 @@ impl Model {
         chosen
     }
 
-    /// Runs hooks until none is pending. Fails if hooks keep triggering each other.
+    /// `juju-exec UNIT SCRIPT` on the unit's machine. Does not wait for the script.
+    pub fn exec_on_machine(&self, unit: &str, script: &str) -> Result<()> {
+        timers::exec(&mut lock(&self.state), unit, script).map_err(Error::new)
+    }
+
+    /// Runs hooks until none is pending and no timer is about to run one. Fails if hooks keep triggering each other.
     pub fn drain(&self) -> Result<()> {
         for _ in 0..DRAIN_HOOKS_MAX {
-            if !self.step() {
-                return Ok(());
+            if self.step() {
+                continue;
+            }
+            let next_timer_in = timers::next_in(&lock(&self.state));
+            match next_timer_in {
+                Some(time) if time <= DRAIN_TIMER_MAX => self.wait(time),
+                _ => return Ok(()),
             }
         }
         Err(Error::new(format!(

@@ -16,5 +16,6 @@ mod secrets;
 mod services;
 mod storage;
 mod time;
+mod timers;
 mod tiny;
 mod tools;
