@@ -13,4 +13,5 @@ pub(crate) mod secrets;
 pub mod service;
 mod state;
 mod status;
+pub(crate) mod timer;
 pub mod unit;

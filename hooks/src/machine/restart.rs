@@ -11,6 +11,7 @@ use crate::model::agent::{AgentStatus, State, is_ready};
 use crate::model::error::{AgentError, CommandError};
 use crate::model::health::{Reason, may_restart, other_voters, own_member};
 use crate::model::limits::LOCK_TTL;
+use crate::model::stored_state::RestartWait;
 
 /// The lock that a member holds while it restarts.
 const RESTART: &str = "restart";
@@ -27,73 +28,58 @@ pub enum RestartLock {
     /// There is no quorum to store the lock, so a restart cannot disturb any client. Or this member cannot write, and is
     /// the only impaired voter, for which the others wait anyway.
     NotNeeded,
-    /// Another member is restarting.
+    /// Another member is restarting, or the cluster has only just become unable to store the lock. Ask again later.
     Taken,
     /// There is a quorum, but an alarm rejects writes, including the lock.
     Alarm,
 }
 
-/// The result of one request for the restart lock.
-enum LockAttempt {
-    /// Stop waiting, with this result.
-    Final(RestartLock),
-    /// Repeat the request. This result applies if the wait times out.
-    Retry(RestartLock),
-    /// `quorate admin` cannot be run.
-    Failed(AgentError),
-}
-
-/// Waits for the restart lock.
+/// Waits for the restart lock. Only for actions, whose caller waits for the result.
 pub fn take_lock(unit: &Unit) -> Result<RestartLock, AgentError> {
-    let deadline = unit.host.elapsed() + unit.limits.no_quorum_max;
-    let mut last = RestartLock::NotNeeded;
-    let decided = unit.wait_for(unit.limits.lock_max, || match try_lock(unit, last, deadline) {
-        LockAttempt::Final(lock) => Some(Ok(lock)),
-        LockAttempt::Failed(error) => Some(Err(error)),
-        LockAttempt::Retry(lock) => {
-            last = lock;
-            None
-        }
+    let mut wait = RestartWait::default();
+    let decided = unit.wait_for(unit.limits.lock_max, || match request_lock(unit, &mut wait) {
+        Ok(RestartLock::Taken) => None,
+        result => Some(result),
     });
-    decided.unwrap_or(Ok(last))
+    decided.unwrap_or(Ok(RestartLock::Taken))
 }
 
-/// Requests the lock once. `last` is the previous attempt's result, and `deadline` ends the wait for a quorum or for
-/// free space.
-fn try_lock(unit: &Unit, last: RestartLock, deadline: Duration) -> LockAttempt {
-    let agent = unit.agent();
-    let Err(error) = agent.take_lock(RESTART, LOCK_TTL) else {
-        return LockAttempt::Final(RestartLock::Held);
-    };
+/// Requests the restart lock once. `wait` has what earlier requests for the same restart have met.
+pub fn request_lock(unit: &Unit, wait: &mut RestartWait) -> Result<RestartLock, AgentError> {
+    let (agent, now_s) = (unit.agent(), unit.host.now().as_secs());
+    let failing_since_s = wait.failing_since_s.take().unwrap_or(now_s);
+    let Err(error) = agent.take_lock(RESTART, LOCK_TTL) else { return Ok(RestartLock::Held) };
     if error.code() == error_code::TAKEN {
-        return LockAttempt::Retry(RestartLock::Taken);
+        wait.taken_at_s = Some(now_s);
+        return Ok(RestartLock::Taken);
     }
+    if error.code() == error_code::CORRUPT {
+        return Ok(RestartLock::Alarm);
+    }
+    if matches!(error, AgentError::Command(CommandError::NotRun { .. })) {
+        return Err(error);
+    }
+    wait.failing_since_s = Some(failing_since_s);
+    let is_lasting = now_s.saturating_sub(failing_since_s) >= unit.limits.no_quorum_max.as_secs();
     if error.code() == error_code::NO_SPACE {
         if is_only_impaired_voter(unit) {
-            return LockAttempt::Final(RestartLock::NotNeeded);
+            return Ok(RestartLock::NotNeeded);
         }
         // The restart may be meant to raise the quota. Clearing the alarm is safe, because a client write over the
         // quota raises it again. A busy client can win that race.
         if agent.disarm().is_ok() && agent.take_lock(RESTART, LOCK_TTL).is_ok() {
-            return LockAttempt::Final(RestartLock::Held);
+            return Ok(RestartLock::Held);
         }
-        if unit.host.elapsed() >= deadline {
-            return LockAttempt::Final(RestartLock::Alarm);
-        }
-        return LockAttempt::Retry(RestartLock::Alarm);
+        return Ok(if is_lasting { RestartLock::Alarm } else { RestartLock::Taken });
     }
-    if error.code() == error_code::CORRUPT {
-        return LockAttempt::Final(RestartLock::Alarm);
-    }
-    if matches!(error, AgentError::Command(CommandError::NotRun { .. })) {
-        return LockAttempt::Failed(error);
-    }
-    let was_refused_earlier = last != RestartLock::NotNeeded;
-    if unit.host.elapsed() >= deadline && !was_refused_earlier {
+    // The quorum may be missing because the lock's holder restarts.
+    let may_be_held =
+        wait.taken_at_s.is_some_and(|at_s| now_s.saturating_sub(at_s) < LOCK_TTL.as_secs());
+    if is_lasting && !may_be_held {
         unit.log(Level::Warning, &format!("restarting without the restart lock: {error}"));
-        return LockAttempt::Final(RestartLock::NotNeeded);
+        return Ok(RestartLock::NotNeeded);
     }
-    LockAttempt::Retry(last)
+    Ok(RestartLock::Taken)
 }
 
 fn is_only_impaired_voter(unit: &Unit) -> bool {
@@ -125,7 +111,7 @@ pub enum RestartVerdict {
 }
 
 /// Waits briefly for a voter that has just restarted, and returns the last verdict. A member whose agent never responds
-/// may restart.
+/// may restart. Only for actions.
 pub fn wait_for_voters(unit: &Unit, purpose: RestartPurpose) -> RestartVerdict {
     let mut verdict = RestartVerdict::Proceed;
     unit.wait_for(unit.limits.settle_max, || {

@@ -7,22 +7,17 @@ use std::time::Duration;
 pub struct Limits {
     /// A restarted member must be ready within this time, or the change is rolled back.
     pub ready_max: Duration,
-    /// How long a hook watches a joining member in order to report the result. The join continues afterwards.
-    pub join_max: Duration,
-    /// How long a transient state, such as an election, is waited out before the status shows it.
+    /// How long a voter that has just restarted may stay unreachable before it counts as a fault.
     pub settle_max: Duration,
-    /// How long to wait for the restart lock. Longer than [`LOCK_TTL`], so that a dead holder's lock expires first.
+    /// How long an action waits for the restart lock. Longer than [`LOCK_TTL`], so that a dead holder's lock expires first.
     pub lock_max: Duration,
     /// Without a quorum the lock cannot be acquired. After this time the restart proceeds anyway, because it may
     /// restore the quorum.
     pub no_quorum_max: Duration,
-    /// How long to keep trying to leave the cluster. After that the Juju leader must remove the member.
+    /// How long a unit's last hook keeps trying to leave the cluster. After that the Juju leader must remove the member.
     pub leave_max: Duration,
     /// How long to keep asking a unit that is not yet a member to leave. Its join may be just completing.
     pub no_member_max: Duration,
-    /// How long a hook waits for storage after a reboot in order to report the result. The member keeps waiting
-    /// afterwards.
-    pub storage_max: Duration,
     /// After this time a member has reloaded its trusted CAs even without a signal, because it checks every 5 s.
     pub reload: Duration,
     /// Interval between retries.
@@ -37,13 +32,11 @@ impl Default for Limits {
     fn default() -> Self {
         Self {
             ready_max: Duration::from_secs(60),
-            join_max: Duration::from_secs(30),
             settle_max: Duration::from_secs(10),
             lock_max: Duration::from_secs(270),
             no_quorum_max: Duration::from_secs(20),
             leave_max: Duration::from_secs(120),
             no_member_max: Duration::from_secs(15),
-            storage_max: Duration::from_secs(20),
             reload: Duration::from_secs(7),
             poll: Duration::from_millis(200),
         }
@@ -69,7 +62,7 @@ mod tests {
         assert!(limits.lock_max > LOCK_TTL, "the wait must outlast the lock of a dead holder");
     }
 
-    /// A hook that started before the failed unit wrote its databag may wait for the restart lock this long.
+    /// A hook of 0.5 that started before the failed unit wrote its databag may wait for the restart lock this long.
     #[test]
     fn trial_lock_outlasts_hooks_that_have_not_seen_the_failure() {
         assert!(TRIAL_TTL > LOCK_TTL + Limits::default().lock_max);

@@ -194,6 +194,11 @@ impl Paths {
         self.root.join("run").join(self.runtime_directory()).join("admin.sock")
     }
 
+    /// What the last reconcile left for the hook of the unit's timer.
+    pub fn timer_record(&self) -> PathBuf {
+        self.charm_state().join("timer.json")
+    }
+
     /// What the charm stores about this unit.
     pub fn charm_state(&self) -> PathBuf {
         self.root.join("var/lib/quorate-charm").join(&self.unit)

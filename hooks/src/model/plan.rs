@@ -129,7 +129,12 @@ impl Outcome {
         self
     }
 
-    /// True if the unit is leaving, but its member keeps serving until another unit has the data.
+    /// Adds what the work that a later hook continues waits for.
+    pub(crate) fn waiting_for(self, text: impl ToString) -> Self {
+        Self { pending: Some(text.to_string()), ..self }
+    }
+
+    /// True if the unit is leaving, but its member keeps serving until another unit has the data or it can leave.
     pub fn is_handing_over(&self, member_plan: &MemberPlan) -> bool {
         matches!(member_plan, MemberPlan::Leave(_)) && self.pending.is_some()
     }

@@ -15,6 +15,8 @@ pub struct Security {
     pub phase: Option<Phase>,
     /// The common name shared by all member certificates; `None` if any of them may differ.
     pub member_name: Option<String>,
+    /// True while the member's certificate lacks this unit's peer address, which has changed.
+    pub lacks_peer_address: bool,
     /// True if client certificates identify users, as option `auth` needs.
     pub identifies_users: bool,
     /// True if the client port has other TLS files than the peer port.
@@ -38,6 +40,7 @@ impl Default for Security {
         Self {
             phase: Some(Phase::Plain),
             member_name: None,
+            lacks_peer_address: false,
             identifies_users: false,
             has_client_ca: false,
             waiting: None,

@@ -29,6 +29,10 @@ pub struct StoredState {
     pub is_proven: bool,
     /// The generation that failed. It is not retried until some part of it changes.
     pub refused: Option<RefusedGeneration>,
+    /// What has kept the pending rolling restart from starting.
+    pub restart_wait: RestartWait,
+    /// Locks that a killed hook may have left, to release once the member is ready.
+    pub leftover_locks: Option<LeftoverLocks>,
     /// A source whose release was rejected. Retried when the options change, or much later.
     pub refused_source: Option<FailedSource>,
     /// A source that was unreachable. Retried after a short delay.
@@ -73,6 +77,25 @@ pub struct Generation {
     pub member_env: String,
     /// Text of the service's unit file.
     pub unit_file: String,
+}
+
+/// The obstacles that a rolling restart has met so far. Times are Unix seconds.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct RestartWait {
+    /// When another member last held the restart lock.
+    pub taken_at_s: Option<u64>,
+    /// Since when the cluster has been unable to store the lock.
+    pub failing_since_s: Option<u64>,
+    /// Since when a fault of another voter has postponed the restart.
+    pub postponed_since_s: Option<u64>,
+}
+
+/// The restart lock, and the lock of a trial.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LeftoverLocks {
+    /// Name of the change that was on trial, if any; see [`super::trial`].
+    pub change: Option<String>,
 }
 
 /// A generation that did not become ready.

@@ -1,12 +1,15 @@
 //! The order of the features, the rounds of a hook, and what it publishes.
 //!
 //! A hook fails only on unexpected errors. Invalid options and members that are down are reported in the status.
+//!
+//! A hook never waits for another unit. Juju shows its writes to the others only when it ends, and they may need those
+//! writes. It publishes what it knows, sets a [`deadline`] and returns.
 
+pub(crate) mod deadline;
 mod gather;
 pub(crate) mod peer_hooks;
 mod publish;
 pub(crate) mod report;
-pub(crate) mod settle;
 
 use juju::{Hook, RelationEvent, SecretEvent, Status};
 
@@ -15,14 +18,15 @@ use crate::features::access::{GrantLog, endpoints};
 use crate::features::member::removal;
 use crate::features::tls::{TlsOutcome, TlsSecrets, provider};
 use crate::machine::secrets::remove_revision;
+use crate::machine::timer::TimerRecord;
 use crate::machine::unit::Unit;
 use crate::model::error::Error;
 use crate::model::facts::Facts;
-use crate::model::plan::{MemberPlan, Plan};
+use crate::model::plan::{MemberPlan, Outcome, Plan};
 use crate::model::status::MemberText;
+use deadline::{Deadline, Watch};
 use gather::gather;
 use publish::publish;
-use settle::settle;
 
 /// Maximum reconcile rounds per hook: enough for a single unit to pass through all TLS phases, plus a few for its
 /// certificate, its CA and authentication.
@@ -40,7 +44,10 @@ pub fn reconcile(unit: &Unit) -> Result<(), Error> {
         result => result?,
     };
     match unit.environment.hook {
-        Hook::Remove => return removal::remove(unit),
+        Hook::Remove => {
+            unit.tolerate(unit.timer().uninstall());
+            return removal::remove(unit);
+        }
         // Nothing else is committed with the removal, so that no failure can make Juju repeat it.
         Hook::Secret(SecretEvent::Remove) => return remove_revision(unit),
         Hook::Install => {
@@ -49,16 +56,63 @@ pub fn reconcile(unit: &Unit) -> Result<(), Error> {
         }
         _ => {}
     }
+    let last = unit.timer().record()?;
+    if unit.is_run_by_timer && last.is_none() {
+        return Ok(());
+    }
+    // Juju retries its own hook if that fails, but not an action.
+    if !unit.is_run_by_timer && unit.environment.action.is_none() {
+        unit.timer().delete_record()?;
+    }
+    let (deadline, has_touched_service) = rounds(unit)?;
+    // After an event, changes are likely again soon.
+    let is_event = unit.environment.hook != Hook::UpdateStatus || unit.environment.action.is_some();
+    let watching_since_s = match last {
+        Some(last) if !is_event && !has_touched_service => last.watching_since_s,
+        _ => None,
+    };
+    if last.is_some() {
+        unit.tolerate(unit.timer().stop());
+    }
+    set_timer(unit, deadline, watching_since_s)
+}
+
+/// Runs rounds until none can follow at once. Also returns true if the member was started or stopped.
+fn rounds(unit: &Unit) -> Result<(Deadline, bool), Error> {
     let (mut secrets, mut grants) = (TlsSecrets::default(), GrantLog::default());
-    let mut tls = TlsOutcome::default();
+    let mut last = Round::default();
+    let mut has_touched_service = false;
     for _ in 0..ROUNDS_MAX {
-        let can_continue;
-        (tls, can_continue) = round(unit, &mut secrets, &mut grants)?;
-        if !can_continue {
+        last = round(unit, &mut secrets, &mut grants)?;
+        has_touched_service |= last.has_touched_service;
+        if !last.can_continue {
             break;
         }
     }
-    secrets.save(unit, &tls)
+    secrets.save(unit, &last.tls)?;
+    if last.can_continue {
+        last.deadline.watch = Watch::Transition;
+    }
+    Ok((last.deadline, has_touched_service))
+}
+
+/// Without a timer the unit still gets `update-status`, so a failure to start one does not fail the hook.
+fn set_timer(unit: &Unit, deadline: Deadline, watching_since_s: Option<u64>) -> Result<(), Error> {
+    let now_s = unit.host.now().as_secs();
+    let watching_since_s = match deadline.watch {
+        Watch::Nothing => None,
+        Watch::Problem | Watch::Transition => watching_since_s.or(Some(now_s)),
+    };
+    let watched_s = now_s.saturating_sub(watching_since_s.unwrap_or(now_s));
+    let delay_s = deadline.delay_s(now_s, watched_s);
+    // A timer's hook keeps the record, so that it can be repeated if Juju refuses its writes.
+    if delay_s.is_some() || unit.is_run_by_timer {
+        unit.timer().write_record(TimerRecord { watching_since_s })?;
+    }
+    if let Some(delay_s) = delay_s {
+        unit.tolerate(unit.timer().start(delay_s));
+    }
+    Ok(())
 }
 
 /// Gathers the facts for an action, and changes nothing.
@@ -75,19 +129,27 @@ pub fn decide(facts: &Facts) -> Plan {
     features::member::decide(facts, features::data::decide(facts))
 }
 
-/// Runs every feature once. Also returns true if another round can run at once, because the storage has appeared or the
-/// state of TLS or authentication has advanced: a Juju leader gets no hook for its own changes.
-fn round(
-    unit: &Unit,
-    secrets: &mut TlsSecrets,
-    grants: &mut GrantLog,
-) -> Result<(TlsOutcome, bool), Error> {
+/// The result of one round.
+#[derive(Debug, Default)]
+struct Round {
+    tls: TlsOutcome,
+    deadline: Deadline,
+    has_touched_service: bool,
+    /// True if the state of TLS or authentication has advanced, so that another round can run at once: a Juju leader gets
+    /// no hook for its own changes.
+    can_continue: bool,
+}
+
+/// Runs every feature once.
+fn round(unit: &Unit, secrets: &mut TlsSecrets, grants: &mut GrantLog) -> Result<Round, Error> {
     use features::{access, backup, data, member, monitoring, release, tls};
 
     let mut stored = unit.stored()?;
     let mut facts = gather(unit, &mut stored)?;
     if is_skipped(&facts) {
-        return Ok((TlsOutcome::default(), false));
+        // Only `goal-state` would tell a timer's hook that the unit is dying.
+        let watch = if facts.goal.is_some() { Watch::Transition } else { Watch::Nothing };
+        return Ok(Round { deadline: Deadline { watch, due_s: None }, ..Round::default() });
     }
     // The member's settings depend on the certificates.
     let mut tls = tls::reconcile(unit, &facts, secrets)?;
@@ -110,7 +172,6 @@ fn round(
     }
     let release = release::execute(unit, &facts, &plan.member_plan, &mut stored)?;
     let mut outcome = member::execute(unit, &facts, &plan, &release, &mut stored)?;
-    settle(unit, &facts, &plan, &mut outcome)?;
     outcome.phase = member::ready_phase(&outcome, &stored);
     if let Some(phase) = outcome.phase {
         tls.confirm(unit, &facts, phase)?;
@@ -131,10 +192,25 @@ fn round(
         monitoring::reconcile(unit, &facts, settings, &tls.state)?;
         outcome.problem = outcome.problem.take().or(endpoints::open_port(unit, port)?);
     }
-    publish(unit, &facts, &plan, &outcome, &tls)?;
+    let shown = report::unit_status(&facts, &plan.member_plan, &outcome);
+    publish(unit, &facts, &plan, &outcome, &tls, &shown)?;
     let has_tls_advanced = is_settled && tls.is_changed;
-    let has_advanced = outcome.settings.is_some() && (has_tls_advanced || auth.is_changed);
-    Ok((tls, has_advanced || data::wait_for_storage(unit, &facts)?))
+    let can_continue = outcome.settings.is_some() && (has_tls_advanced || auth.is_changed);
+    let deadline = next_deadline(&facts, &outcome, &tls, shown.0);
+    Ok(Round { tls, deadline, has_touched_service: outcome.service.is_some(), can_continue })
+}
+
+fn next_deadline(facts: &Facts, outcome: &Outcome, tls: &TlsOutcome, status: Status) -> Deadline {
+    // Juju runs the remaining hooks of a leaving unit without a pause.
+    if facts.leaving().is_some() {
+        return Deadline::default();
+    }
+    let watch = if tls.awaits_reload() {
+        Watch::Transition
+    } else {
+        deadline::watch(facts, outcome, status)
+    };
+    Deadline { watch, due_s: tls.due_s }
 }
 
 /// True when a hook must change nothing, on a unit that is not known to be leaving.

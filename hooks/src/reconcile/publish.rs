@@ -28,8 +28,9 @@ pub(super) fn publish(
     plan: &Plan,
     outcome: &Outcome,
     tls: &TlsOutcome,
+    shown: &StatusMessage,
 ) -> Result<(), Error> {
-    let attempt = || publish_once(unit, facts, plan, outcome, tls);
+    let attempt = || publish_once(unit, facts, plan, outcome, tls, shown);
     match attempt() {
         // Juju leadership was lost between the check and a write. Retry to publish this unit's own data.
         Err(error) if facts.is_juju_leader && matches!(unit.tools.is_leader(), Ok(false)) => {
@@ -46,9 +47,9 @@ fn publish_once(
     plan: &Plan,
     outcome: &Outcome,
     tls: &TlsOutcome,
+    shown: &StatusMessage,
 ) -> Result<(), Error> {
     let (tools, agent) = (&unit.tools, outcome.agent.as_ref());
-    let shown = report::unit_status(facts, &plan.member_plan, outcome);
     // Check again: the hook may have run for minutes, and a leader-only write after losing leadership would fail it.
     let is_juju_leader = facts.is_juju_leader && tools.is_leader()?;
     if let Some(peer) = &facts.peer {
@@ -72,7 +73,7 @@ fn publish_once(
             entries.extend(refresh::entries(&peer.own, progress));
         }
         entries.insert(trial::FAILED, outcome.failed_change.clone().unwrap_or_default());
-        entries.extend(peer_hooks::entries(facts, &plan.member_plan, outcome, &shown));
+        entries.extend(peer_hooks::entries(agent, shown.0));
         write_entries(unit, &peer.id, Scope::Unit, &peer.own, &entries)?;
     }
 
@@ -82,7 +83,7 @@ fn publish_once(
     }
     unit.set_status(shown.0, &shown.1)?;
     if is_juju_leader {
-        publish_application_status(unit, facts, &shown)?;
+        publish_application_status(unit, facts, shown)?;
     }
     Ok(())
 }

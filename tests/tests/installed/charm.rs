@@ -25,6 +25,12 @@ PATH=${PATH%%:*}:/usr/sbin:/usr/bin
 [ ! -x "$JUJU_DISPATCH_PATH" ] || exec "$JUJU_CHARM_DIR/$JUJU_DISPATCH_PATH"
 "#;
 
+/// Hands the command of the charm's timer to the stand-in, with the same change as in [`DISPATCH`].
+const JUJU_EXEC: &str = r#"#!/bin/sh
+exec /opt/model/quorate-model --dir /var/lib/model juju-exec "$1" \
+    "unset QUORATE_CHARM_ROOT; PATH=\${PATH%%:*}:/usr/sbin:/usr/bin; $2"
+"#;
+
 pub fn add(suite: &mut Suite) {
     let no_charm = || {
         env::var(CHARM).is_err().then(|| format!("no charm in {CHARM}; run cargo xtask test --all"))
@@ -55,11 +61,18 @@ async fn hosts_run_a_unit_of_the_charm() {
     assert_eq!(client("get key"), "key\nkept\n");
     until(&lab, "systemctl is-active quorate-etcd-0-backup").await;
 
+    // A blocked unit looks again and again, so each of these hooks has set the timer of the next.
+    lab.run_on(HOST, &format!("{MODEL} config etcd port=0"));
+    let timer_hooks = format!("{MODEL} log 10000 | grep -c \"etcd/0 juju-exec$\"");
+    let before: u32 = lab.run_on(HOST, &format!("{timer_hooks} || true")).trim().parse().unwrap();
+    until(&lab, &format!("test $({timer_hooks}) -ge {}", before + 3)).await;
+
     lab.run_on(HOST, &format!("{MODEL} remove-application etcd"));
     until(&lab, &format!("{MODEL} status >status && ! grep etcd/0 status")).await;
     let left = "find /etc/systemd/system -name 'quorate*'; systemctl list-units --no-legend 'quorate-etcd*'";
     assert_eq!(lab.run_on(HOST, left), "");
     let log = lab.run_on(HOST, &format!("{MODEL} log 10000"));
+    assert!(!log.contains("systemd-run") && !log.contains("-timer-"), "{log}");
     assert!(!log.contains(" FAILED: ") && !log.contains(" REFUSED: "), "{log}");
 }
 
@@ -70,6 +83,7 @@ fn deploy(lab: &Lab) {
          scp \"$LAB_PROGRAMS\"/{{quorate-model,hook-tool,system-tool,machine-init}} {HOST}:/opt/model\n\
          scp -r '{}'/* {HOST}:/opt/charm\n\
          ssh {HOST} 'cat >/opt/charm/dispatch; chmod 755 /opt/charm/dispatch' <<'END'\n{DISPATCH}END\n\
+         ssh {HOST} 'cat >/usr/bin/juju-exec; chmod 755 /usr/bin/juju-exec' <<'END'\n{JUJU_EXEC}END\n\
          ssh {HOST} systemd-run --unit quorate-model {MODEL} up --charm /opt/charm -n 1 --update-status-hook-interval 10 \
          --config={{tls=true,auth=true,audit-log=true,backup-directory=/srv/backups,extra-args=--bcrypt-cost=4}}",
         env::var(CHARM).unwrap()

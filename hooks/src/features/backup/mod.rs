@@ -87,7 +87,11 @@ fn run_schedule(
     }
     // Probing an unresponsive backup store would delay every hook and action.
     let is_periodic = facts.hook == Hook::UpdateStatus && unit.environment.action.is_none();
-    let is_recheck_due = is_periodic && (agent.is_leader || state.problem.is_some());
+    let is_recheck_due = if unit.is_run_by_timer {
+        state.unavailable_since_s.is_some()
+    } else {
+        is_periodic && (agent.is_leader || state.problem.is_some())
+    };
     if !state.is_checked || is_recheck_due {
         let login = quoratectl.probe_member();
         let since_s = state.unavailable_since_s.unwrap_or(facts.now_s);

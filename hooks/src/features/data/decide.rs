@@ -36,17 +36,9 @@ pub(crate) fn decide(facts: &Facts) -> DataLocation {
     }
 }
 
-/// Storage that Juju has attached but that is not mounted yet, as after a reboot.
-pub(super) fn awaited_storage(facts: &Facts) -> Option<&Disk> {
-    match &facts.storage {
-        Storage::Attached(disk) if decide(facts).is_missing() => Some(disk),
-        _ => None,
-    }
-}
-
 /// False if the location is only an empty mount point. A missing mount does not prove that: in a container that cannot
 /// mount, the directory itself is the storage. The owner marker decides then, because it exists only on the storage.
-pub(super) fn is_storage_present(facts: &Facts, disk: &Disk) -> bool {
+fn is_storage_present(facts: &Facts, disk: &Disk) -> bool {
     if disk.is_mounted {
         return true;
     }

@@ -1,12 +1,10 @@
-//! Claims the data directory, and waits for its storage.
+//! Claims the data directory.
 
-use juju::{Hook, Level};
+use juju::Level;
 
-use super::decide::{awaited_storage, is_storage_present};
 use crate::machine::disks::disk_usage;
-use crate::machine::restart;
 use crate::machine::unit::Unit;
-use crate::model::data::{DataDirClaim, Disk};
+use crate::model::data::DataDirClaim;
 use crate::model::error::Error;
 use crate::model::facts::{Facts, ServiceState};
 use crate::model::stored_state::StoredState;
@@ -41,24 +39,4 @@ space",
     stored.data_dir = Some(data.path.clone());
     stored.is_marked = true;
     Ok(unit.save(stored)?)
-}
-
-/// After a reboot, waits for storage that is mounted late and for the member that then starts by itself. Only the start
-/// hook waits, because no other hook follows it for minutes. Returns true if the storage has appeared.
-pub(crate) fn wait_for_storage(unit: &Unit, facts: &Facts) -> Result<bool, Error> {
-    if facts.hook != Hook::Start {
-        return Ok(false);
-    }
-    let Some(disk) = awaited_storage(facts) else {
-        return Ok(false);
-    };
-    let is_there = || {
-        let disk = Disk::read(disk.id.clone(), disk.location.clone()).ok()?;
-        is_storage_present(facts, &disk).then_some(())
-    };
-    if unit.wait_for(unit.limits.storage_max, is_there).is_none() {
-        return Ok(false);
-    }
-    restart::wait_ready(unit, unit.limits.ready_max)?;
-    Ok(true)
 }

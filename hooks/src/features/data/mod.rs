@@ -5,5 +5,5 @@ mod execute;
 mod read;
 
 pub(crate) use decide::decide;
-pub(crate) use execute::{execute, wait_for_storage};
+pub(crate) use execute::execute;
 pub(crate) use read::read;

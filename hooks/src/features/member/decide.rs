@@ -366,6 +366,16 @@ pub fn step(facts: &Facts, wanted: &Generation, is_bootstrap_new: bool) -> Step 
     Step::Nothing
 }
 
+/// True if the member becomes ready without any other: it bootstraps the cluster now, or is its only member.
+pub fn is_alone(facts: &Facts, run: &Run) -> bool {
+    let is_bootstrap_unit = run.settings.bootstrap.contains_key("ETCD_INITIAL_CLUSTER");
+    if is_bootstrap_unit && facts.stored.running.is_none() {
+        return true;
+    }
+    let Some(agent) = &facts.agent else { return false };
+    agent.state == State::Member && agent.members.len() == 1
+}
+
 /// True if a generation that does not become ready should be rolled back: the previous one was ready, only the change
 /// can be the cause, and the change is not a new address, which cannot be undone. A member that already had no quorum
 /// proves nothing about the change.

@@ -1,6 +1,5 @@
 //! Executes a plan. Every step is idempotent, so a hook can be killed at any point and run again.
 
-use std::collections::BTreeMap;
 use std::process::Command;
 use std::time::Duration;
 
@@ -14,9 +13,9 @@ use super::rollout::{ChangeVerdict, end_trial};
 use crate::machine::disks::newest_archive;
 use crate::machine::files::{self, MEMBER_MODE, PUBLIC_MODE};
 use crate::machine::folders;
-use crate::machine::restart::{self, RestartLock, RestartPurpose, RestartVerdict};
+use crate::machine::restart;
 use crate::machine::unit::Unit;
-use crate::model::agent::{AgentStatus, State, is_ready};
+use crate::model::agent::{AgentStatus, is_ready};
 use crate::model::data::DataLocation;
 use crate::model::error::{CommandError, Error, FileError};
 use crate::model::facts::{Facts, ServiceState};
@@ -25,7 +24,9 @@ use crate::model::phase::Phase;
 use crate::model::plan::{MemberPlan, Outcome, Plan, Progress, ReleaseChoice, Run};
 use crate::model::settings::Settings;
 use crate::model::status::MemberText;
-use crate::model::stored_state::{Generation, RefusedGeneration, StoredState};
+use crate::model::stored_state::{
+    Generation, LeftoverLocks, RefusedGeneration, RestartWait, StoredState,
+};
 
 /// Timeout of `quorate check`.
 const CHECK_MAX: Duration = Duration::from_secs(20);
@@ -122,6 +123,9 @@ impl Executor<'_> {
                 self.run_with_last_good(run)?.hindered_by((Status::Blocked, line))
             }
         };
+        if is_ready(outcome.agent.as_ref()) {
+            self.release_leftover_locks();
+        }
         let archive = newest_archive(&run.claim.data.path);
         let running = self.stored.running.clone().unwrap_or_default().release;
         let refresh = Some(Progress { wanted: id, running, is_paused });
@@ -245,6 +249,9 @@ impl Executor<'_> {
         if step == Step::Nothing && is_data_replaced {
             step = Step::Restart;
         }
+        if step != Step::RollingRestart {
+            self.stored.restart_wait = RestartWait::default();
+        }
         if step == Step::Nothing {
             return Ok(outcome);
         }
@@ -259,25 +266,12 @@ impl Executor<'_> {
         if step != Step::RollingRestart {
             return self.switch_without_lock(run, wanted, step, outcome);
         }
-        match restart::take_lock(self.unit)? {
-            RestartLock::NotNeeded => self.switch_without_lock(run, wanted, step, outcome),
-            RestartLock::Held => {
-                let result = self.switch_with_lock(run, wanted, step, outcome);
-                restart::release_lock(self.unit);
-                result
-            }
-            RestartLock::Taken => {
-                outcome.pending = Some(MemberText::AwaitingRestartLock.to_string());
-                Ok(outcome)
-            }
-            RestartLock::Alarm => {
-                outcome.problem = Some(MemberText::AlarmPreventsRestart.to_string());
-                Ok(outcome)
-            }
-        }
+        self.rolling_restart(run, wanted, outcome)
     }
 
-    fn switch_without_lock(
+    /// Waits for the member only if that cannot depend on the end of this hook. After a reboot or a loss of quorum it
+    /// can: the other units may need the address or the CSR that this hook publishes.
+    pub(super) fn switch_without_lock(
         &mut self,
         run: &Run,
         wanted: &Generation,
@@ -286,42 +280,23 @@ impl Executor<'_> {
     ) -> Result<Outcome, Error> {
         let change = self.change(&run.settings, wanted);
         let is_new = self.stored.running.as_ref().is_some_and(|running| running != wanted);
-        let outcome = self.switch_generation(run, wanted, step, outcome)?;
-        let has_succeeded = is_ready(outcome.agent.as_ref()) && self.stored.refused.is_none();
-        if !has_succeeded {
-            return Ok(outcome);
-        }
+        let is_awaited =
+            decide::is_alone(self.facts, run) || decide::can_roll_back(self.facts, wanted);
+        let ready_max = if is_awaited { self.unit.limits.ready_max } else { Duration::ZERO };
+        let outcome = self.switch_generation(run, wanted, step, ready_max, outcome)?;
         // A hook that was killed during this restart has left its locks.
-        if let Some(change) = &change {
-            end_trial(&self.unit.agent(), change);
-        }
-        if is_new || change.is_some() {
-            restart::release_lock(self.unit);
+        if self.stored.refused.is_none() && (is_new || change.is_some()) {
+            self.stored.leftover_locks = Some(LeftoverLocks { change });
         }
         Ok(outcome)
     }
 
-    /// Restarts the member unless it must wait for another voter. The faulty unit itself does not wait, because the
-    /// change may be what repairs it.
-    fn switch_with_lock(
-        &mut self,
-        run: &Run,
-        wanted: &Generation,
-        step: Step,
-        outcome: Outcome,
-    ) -> Result<Outcome, Error> {
-        let running = self.stored.running.as_ref();
-        let is_release_new = running.is_some_and(|running| running.release != wanted.release);
-        let purpose = if is_release_new { RestartPurpose::Upgrade } else { RestartPurpose::Change };
-        if let RestartVerdict::Postpone(fault) = restart::wait_for_voters(self.unit, purpose) {
-            let status = if fault.is_transient() { Status::Waiting } else { Status::Blocked };
-            let text = match purpose {
-                RestartPurpose::Upgrade => MemberText::UpgradePostponed(&fault),
-                RestartPurpose::Change => MemberText::RestartPostponed(&fault),
-            };
-            return Ok(outcome.hindered_by((status, text.to_string())));
+    fn release_leftover_locks(&mut self) {
+        let Some(LeftoverLocks { change }) = self.stored.leftover_locks.take() else { return };
+        if let Some(change) = change {
+            end_trial(&self.unit.agent(), &change);
         }
-        self.try_change(run, wanted, step, outcome)
+        restart::release_lock(self.unit);
     }
 
     /// The settings derived from the last good options.
@@ -329,17 +304,19 @@ impl Executor<'_> {
         run.settings.with_options(self.facts, self.stored.options.as_ref()?)
     }
 
-    /// Restarts the member with generation `wanted`, and rolls back if it does not become ready.
+    /// Restarts the member with generation `wanted`, and rolls back if it is not ready within `ready_max`.
     pub(super) fn switch_generation(
         &mut self,
         run: &Run,
         wanted: &Generation,
         step: Step,
+        ready_max: Duration,
         mut outcome: Outcome,
     ) -> Result<Outcome, Error> {
         let doing = if step == Step::Start { MemberText::Starting } else { MemberText::Restarting };
         self.unit.set_status(Status::Maintenance, doing)?;
         self.unit.log(Level::Info, &format!("{doing} release {}", wanted.release));
+        self.stored.restart_wait = RestartWait::default();
         if step != Step::Start {
             self.unit.service().stop()?;
         }
@@ -350,14 +327,7 @@ impl Executor<'_> {
         self.prepare_machine(&run.settings)?;
         self.unit.service().start()?;
         outcome.service = Some(ServiceState::Up);
-        outcome.agent = self.wait_ready(self.ready_time_max(run))?;
-        if has_left(outcome.agent.as_ref()) && !run.is_to_rejoin {
-            // The storage was reattached: its member had left the cluster, but this unit is staying.
-            self.unit.service().stop()?;
-            self.unit.agent().archive(&run.settings.data_dir)?;
-            self.unit.service().start()?;
-            outcome.agent = self.wait_ready(self.ready_time_max(run))?;
-        }
+        outcome.agent = self.wait_ready(ready_max)?;
         let is_ready = is_ready(outcome.agent.as_ref());
         if !is_ready && decide::can_roll_back(self.facts, wanted) {
             return self.roll_back(run, wanted, outcome);
@@ -369,26 +339,6 @@ impl Executor<'_> {
         self.unit.save(self.stored)?;
         Releases::new(self.facts.paths.software()).keep(RELEASES_KEPT)?;
         Ok(outcome)
-    }
-
-    /// How long to wait for a started member to become ready. The hook does not wait for a member that has no cluster
-    /// to join yet.
-    fn ready_time_max(&self, run: &Run) -> Duration {
-        let is_bootstrap_unit = run.settings.bootstrap.contains_key("ETCD_INITIAL_CLUSTER");
-        let had_cluster = self.facts.agent.as_ref().is_some_and(|agent| agent.cluster_id.is_some());
-        let is_member = |bag: &BTreeMap<String, String>| {
-            bag.get("state").is_some_and(|state| state == State::Member.as_str())
-        };
-        // Addresses left by departed units are tried but not waited for.
-        let is_anybody_there =
-            self.facts.peer.as_ref().is_some_and(|peer| peer.units.values().any(is_member));
-        if is_bootstrap_unit || had_cluster {
-            return self.unit.limits.ready_max;
-        }
-        if is_anybody_there || run.claim.data.cluster_id.is_some() {
-            return self.unit.limits.join_max;
-        }
-        Duration::ZERO
     }
 
     fn roll_back(
@@ -435,8 +385,4 @@ impl Executor<'_> {
     fn wait_ready(&self, time_max: Duration) -> Result<Option<AgentStatus>, Error> {
         Ok(restart::wait_ready(self.unit, time_max)?)
     }
-}
-
-fn has_left(agent: Option<&AgentStatus>) -> bool {
-    agent.is_some_and(|agent| agent.state == State::Left)
 }

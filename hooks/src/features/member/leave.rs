@@ -19,30 +19,29 @@ use crate::model::stored_state::Leaving;
 enum LeaveVerdict {
     /// Stop the member, and log this reason.
     Stop(String),
+    /// The only member with the data leaves last, after a joining member has replicated it.
+    AwaitHandOver,
     /// Keep the member running, and repeat the request.
     Retry,
 }
 
 impl Executor<'_> {
     /// Leaves the cluster and stops the member. If it cannot leave, the Juju leader removes it later;
-    /// if that would need this member's vote, it keeps serving and the hook fails, so Juju retries.
+    /// if that would need this member's vote, it keeps serving and the unit's last hook fails, so Juju retries.
     pub(super) fn leave(&mut self, why: Leaving) -> Result<Outcome, Error> {
-        self.unit.set_status(Status::Maintenance, MemberText::Leaving)?;
+        self.show_leaving(self.facts.agent.as_ref())?;
         self.remove_dead_members(self.facts.agent.as_ref());
-        // The only member with the data leaves last, after joining members have replicated it. They catch up while this
-        // unit's hooks run, so only its last hook waits for them.
-        let others_stay = self.facts.others_stay();
-        if others_stay && !self.is_last_chance() && self.is_last_voter() {
-            let line = MemberText::HandingOver.to_string();
-            self.unit.log(Level::Info, &line);
-            return Ok(Outcome { pending: Some(line), ..self.as_found() });
+        if !self.is_last_chance() {
+            return self.leave_or_return(why);
         }
+        // Juju removes the unit or its storage when this hook ends, so no deadline can replace this wait.
         let began = self.unit.host.elapsed();
-        let reason_to_stop =
-            self.unit.wait_for(self.unit.limits.leave_max, || match self.try_to_leave(began) {
+        let reason_to_stop = self.unit.wait_for(self.unit.limits.leave_max, || {
+            match self.try_to_leave(self.unit.host.elapsed() - began) {
                 LeaveVerdict::Stop(reason) => Some(reason),
-                LeaveVerdict::Retry => None,
-            });
+                LeaveVerdict::AwaitHandOver | LeaveVerdict::Retry => None,
+            }
+        });
         if let Some(reason) = reason_to_stop {
             self.unit.log(Level::Info, &reason);
             return self.stay_stopped(why);
@@ -56,12 +55,53 @@ impl Executor<'_> {
         self.stay_stopped(why)
     }
 
-    /// Sends one request to leave. `began` is the host's elapsed time before the first attempt.
-    fn try_to_leave(&self, began: Duration) -> LeaveVerdict {
+    /// Tries once, in a hook that more hooks follow. Joining members catch up while those run.
+    fn leave_or_return(&mut self, why: Leaving) -> Result<Outcome, Error> {
+        match self.try_to_leave(Duration::ZERO) {
+            LeaveVerdict::Stop(reason) => {
+                self.unit.log(Level::Info, &reason);
+                self.stay_stopped(why)
+            }
+            LeaveVerdict::AwaitHandOver => {
+                self.unit.log(Level::Info, &MemberText::HandingOver.to_string());
+                Ok(self.as_found().waiting_for(MemberText::HandingOver))
+            }
+            LeaveVerdict::Retry => {
+                let outcome = self.as_found().waiting_for(MemberText::Leaving);
+                Ok(Outcome { problem: self.obstacle(self.facts.agent.as_ref()), ..outcome })
+            }
+        }
+    }
+
+    /// Shows that the member is leaving, or why it cannot.
+    fn show_leaving(&self, agent: Option<&AgentStatus>) -> Result<(), Error> {
+        match self.obstacle(agent) {
+            Some(line) => self.unit.set_status(Status::Blocked, &line)?,
+            None if agent.is_some_and(is_only_voter) && self.facts.others_stay() => {
+                self.unit.set_status(Status::Maintenance, MemberText::HandingOver)?;
+            }
+            None => self.unit.set_status(Status::Maintenance, MemberText::Leaving)?,
+        }
+        Ok(())
+    }
+
+    /// The message if a fault of another voter keeps the member from leaving.
+    fn obstacle(&self, agent: Option<&AgentStatus>) -> Option<String> {
+        let agent = agent?;
+        if is_only_voter(agent) {
+            return None;
+        }
+        match decide::shutdown_verdict(self.facts, agent) {
+            ShutdownVerdict::NeededForQuorum(line) => Some(line),
+            ShutdownVerdict::MayStop => None,
+        }
+    }
+
+    /// Sends one request to leave. `waited` is the time since this hook's first one.
+    fn try_to_leave(&self, waited: Duration) -> LeaveVerdict {
         let Err(error) = self.unit.agent().leave() else {
             return LeaveVerdict::Stop("left the cluster".to_owned());
         };
-        let waited = self.unit.host.elapsed() - began;
         let others_stay = self.facts.others_stay();
         if let AgentError::NotResponding(line) = &error {
             // After a reboot this hook may run before the member listens, and the member may have the only copy of the data.
@@ -74,7 +114,10 @@ impl Executor<'_> {
                 "the agent is not responding, so its member remains in the member list: {line}"
             ));
         }
-        if error.code() == error_code::LAST_VOTER && !others_stay {
+        if error.code() == error_code::LAST_VOTER {
+            if others_stay {
+                return LeaveVerdict::AwaitHandOver;
+            }
             return LeaveVerdict::Stop("the last member keeps its data".to_owned());
         }
         // If the join completes after all, the cluster removes the joining member when it stays unreachable.
@@ -91,7 +134,9 @@ impl Executor<'_> {
             ));
         }
         self.unit.log(Level::Warning, &format!("leaving: {error}"));
-        self.remove_dead_members(self.unit.agent().status().ok().flatten().as_ref());
+        let agent = self.unit.agent().status().ok().flatten();
+        self.unit.tolerate(self.show_leaving(agent.as_ref()));
+        self.remove_dead_members(agent.as_ref());
         LeaveVerdict::Retry
     }
 
@@ -119,11 +164,6 @@ impl Executor<'_> {
         matches!(self.facts.hook, Hook::Stop | Hook::Storage { .. })
     }
 
-    /// Tries to leave, and returns whether that failed because this member is the only voter.
-    fn is_last_voter(&self) -> bool {
-        matches!(self.unit.agent().leave(), Err(error) if error.code() == error_code::LAST_VOTER)
-    }
-
     pub(super) fn stay_stopped(&mut self, why: Leaving) -> Result<Outcome, Error> {
         if self.facts.paths.unit_file().exists() {
             self.unit.service().stop()?;
@@ -132,6 +172,10 @@ impl Executor<'_> {
         self.stored.leaving = Some(why);
         Ok(Outcome { service: Some(ServiceState::Down), ..Outcome::default() })
     }
+}
+
+fn is_only_voter(agent: &AgentStatus) -> bool {
+    !agent.is_learner && agent.members.iter().filter(|member| !member.is_learner).count() == 1
 }
 
 /// Removes the member of a unit that is gone. A failed removal is retried in the next hook.

@@ -10,6 +10,7 @@ mod leave;
 mod read;
 pub(crate) mod removal;
 mod removed_units;
+mod rolling_restart;
 mod rollout;
 
 pub(crate) use decide::decide;

@@ -117,17 +117,18 @@ impl Executor<'_> {
         &mut self,
         run: &Run,
         wanted: &Generation,
-        step: Step,
         outcome: Outcome,
     ) -> Result<Outcome, Error> {
+        // The quorum that stored the lock takes the member back without another hook.
+        let (step, ready_max) = (Step::RollingRestart, self.unit.limits.ready_max);
         let Some(change) = self.change(&run.settings, wanted) else {
-            return self.switch_generation(run, wanted, step, outcome);
+            return self.switch_generation(run, wanted, step, ready_max, outcome);
         };
         if let TrialVerdict::FailedOn(unit) = begin_trial(&self.unit.agent(), &change) {
             let problem = Some(self.failed_elsewhere(wanted, &unit));
             return Ok(Outcome { problem, settings: self.last_good(run), ..outcome });
         }
-        let outcome = self.switch_generation(run, wanted, step, outcome)?;
+        let outcome = self.switch_generation(run, wanted, step, ready_max, outcome)?;
         if is_ready(outcome.agent.as_ref()) && self.stored.refused.is_none() {
             end_trial(&self.unit.agent(), &change);
         }

@@ -91,6 +91,16 @@ impl Context<'_> {
         needs
     }
 
+    /// True if the member's pending CSR has this unit's peer address, and its certificate does not.
+    pub(super) fn lacks_peer_address(&self, store: &CredentialStore) -> bool {
+        let Some(address) = &self.facts.addresses.peer else { return false };
+        let Some(credential) = store.credentials.get(MEMBER) else { return false };
+        let (Some(active), Some(request)) = (&credential.active, &credential.request) else {
+            return false;
+        };
+        request.names.sans.contains(address) && !active.names.sans.contains(address)
+    }
+
     /// Creates the CSRs that are due.
     pub(super) fn ask(
         &self,

@@ -26,6 +26,7 @@ pub(crate) mod certificates;
 mod client_port;
 mod context;
 pub(crate) mod crypto;
+mod deadline;
 mod decide;
 mod execute;
 mod handover;
@@ -69,6 +70,8 @@ pub(crate) struct TlsOutcome {
     pub(crate) app_entries: Entries,
     /// True if this unit, as Juju leader, made a change that allows another round at once.
     pub(crate) is_changed: bool,
+    /// The next Unix time at which time alone changes a decision.
+    pub(crate) due_s: Option<u64>,
     /// The certificates that are offered to this unit; `None` if it leaves, or has no TLS state to manage.
     offers: Option<BTreeMap<String, Offer>>,
     /// The same for the client port, while it has CAs of its own.
@@ -129,6 +132,7 @@ fn reconcile_members(
     }
     let is_changed =
         facts.is_juju_leader && (store != *found || app_databag != AppDatabag::read(&peer.app));
+    let due_s = context.due_s(&store, &app_databag);
     let state = TlsState {
         store,
         phase: app_databag.phase,
@@ -140,6 +144,7 @@ fn reconcile_members(
         state,
         app_entries,
         is_changed,
+        due_s,
         offers: Some(offers),
         client_offers: BTreeMap::new(),
         is_leaving: false,
@@ -198,6 +203,11 @@ impl TlsOutcome {
             store.write(&unit.paths.credential_store())?;
         }
         Ok(())
+    }
+
+    /// True if the member has not yet confirmed that it loaded the trusted CAs.
+    pub(crate) fn awaits_reload(&self) -> bool {
+        self.state.store.phase.accepts_tls() && !self.state.store.is_trust_read
     }
 
     /// Entries for this unit's peer databag.

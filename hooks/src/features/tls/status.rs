@@ -62,6 +62,7 @@ impl Context<'_> {
             member_name: active
                 .filter(|active| active.has_asked_name)
                 .map(|active| active.names.common_name.clone()),
+            lacks_peer_address: self.lacks_peer_address(store),
             identifies_users: self.auth.is_some(),
             has_client_ca: false,
             waiting: passing

@@ -47,5 +47,6 @@ pub fn add(suite: &mut Suite<'_>) {
         credentials::credentials_without_tls_are_refused_with_what_to_do
     );
     cases!(suite.case_with(proxied::server()), proxied::proxy_of_real_etcd_serves);
+    crate::clock::add_real(suite);
     suite.case("seed_00", || seeds::life(0));
 }

@@ -9,6 +9,7 @@ mod authentication;
 mod backups;
 mod certificates;
 mod charmed_etcd;
+mod clock;
 mod cluster;
 mod collector;
 mod common;

@@ -59,6 +59,7 @@ pub(super) fn reconcile(
     outcome.is_changed |= facts.is_juju_leader && store.client_port != found;
 
     let Decision { store, app_databag, requests, offers, log, .. } = decision;
+    outcome.due_s = outcome.due_s.into_iter().chain(port.context.due_s(&store, &app_databag)).min();
     for (level, line) in log {
         unit.log(level, &format!("client port: {line}"));
     }

@@ -28,8 +28,6 @@ const JOURNAL_LINES: usize = 80;
 const PATIENT: &str = "QUORATE_PATIENT";
 /// This variable's value is added to every test's seed, to run the same scenario in a different hook order.
 const ORDER: &str = "QUORATE_ORDER";
-/// Application databag keys that are set during a `tls-grace` period. Only update-status ends such a period.
-const TLS_GRACE_KEYS: [&str; 3] = ["tls-told-since", "tls-new-since", "tls-unneeded-since"];
 /// Poll interval for a condition that does not depend on hooks.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
@@ -141,8 +139,7 @@ impl Etcd {
     pub fn settle(&self, what: &str, mut holds: impl FnMut(&Self) -> bool) {
         let mut looks = || {
             let is_so = holds(self);
-            let needs_time = || self.needs_time.get() || self.is_in_tls_grace();
-            if !is_so && self.is_patient && needs_time() {
+            if !is_so && self.is_patient && self.needs_time.get() {
                 self.model.update_status();
             }
             is_so
@@ -157,11 +154,6 @@ impl Etcd {
     /// no hook: a crash, a mount, a full database, or a unit removal on Juju 4.0.
     pub fn allow_update_status(&self) {
         self.needs_time.set(true);
-    }
-
-    fn is_in_tls_grace(&self) -> bool {
-        let bag = self.peer_bag(APP);
-        TLS_GRACE_KEYS.iter().any(|key| bag.contains_key(*key))
     }
 
     /// Polls until the condition returns a value, without running any hook. Panics after [`SETTLE`].
@@ -230,6 +222,15 @@ impl Etcd {
         if let Some(entry) = self.model.journal().iter().find(|entry| failed(&entry.end)) {
             panic!("a hook failed: {entry}\n{}", entry.output);
         }
+    }
+
+    /// The Unix time as hooks see it.
+    pub fn unix_s(&self) -> i64 {
+        let now = match &self.fake {
+            Some(fake) => fake.world().unix_time(),
+            None => std::time::UNIX_EPOCH.elapsed().unwrap(),
+        };
+        now.as_secs().cast_signed()
     }
 
     /// Names of the units, by number.

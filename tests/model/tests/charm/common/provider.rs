@@ -1,7 +1,7 @@
 //! A simulated `tls-certificates` provider for both interface versions. It acts between the hooks of the requesting
 //! units.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::time::{SystemTime, UNIX_EPOCH};
 
@@ -36,6 +36,8 @@ pub struct Provider {
     answered: RefCell<BTreeMap<String, String>>,
     /// If set, the error with which the provider rejects every request.
     refusal: RefCell<Option<String>>,
+    /// If set, the seconds for which a signed certificate is valid.
+    lifetime_s: Cell<Option<i64>>,
 }
 
 impl Provider {
@@ -54,7 +56,8 @@ impl Provider {
         let relation = etcd.model.relate(&format!("{app}:certificates"), endpoint).unwrap();
         let authority = RefCell::new(authority());
         let (answered, refusal) = (RefCell::default(), RefCell::default());
-        Self { app, endpoint, generation, relation, authority, answered, refusal }
+        let lifetime_s = Cell::new(None);
+        Self { app, endpoint, generation, relation, authority, answered, refusal, lifetime_s }
     }
 
     /// Responds to pending requests. Call it repeatedly, in place of the provider's hooks.
@@ -74,6 +77,20 @@ impl Provider {
     /// Rejects every later request with `why`, or resumes signing if it is `None`.
     pub fn refuse(&self, why: Option<&str>) {
         *self.refusal.borrow_mut() = why.map(str::to_owned);
+    }
+
+    /// Makes later certificates expire `lifetime_s` after they are signed.
+    pub fn sign_for(&self, lifetime_s: i64) {
+        self.lifetime_s.set(Some(lifetime_s));
+    }
+
+    fn validity(&self, etcd: &Etcd) -> Validity {
+        match self.lifetime_s.get() {
+            Some(lifetime_s) => {
+                Validity { not_before: etcd.unix_s(), not_after: etcd.unix_s() + lifetime_s }
+            }
+            None => Validity::days(now_s(), DAYS),
+        }
     }
 
     /// The reason for rejecting `request`, if any.
@@ -122,7 +139,7 @@ impl Provider {
                 }
                 let mut answered = self.answered.borrow_mut();
                 let certificate = answered.entry(request.clone()).or_insert_with(|| {
-                    authority.sign(&request, Usage::Both, Validity::days(now_s(), DAYS)).unwrap()
+                    authority.sign(&request, Usage::Both, self.validity(etcd)).unwrap()
                 });
                 entries.push(json!({
                     "ca": authority.cert_pem(),

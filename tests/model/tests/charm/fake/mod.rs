@@ -69,7 +69,7 @@ pub struct World {
     pub unfit_statuses: BTreeSet<String>,
     /// What the members did, for the report of a failed test.
     pub log: Vec<String>,
-    /// Every program that a hook has run, as `etcd/0 systemctl start ...`.
+    /// Every program that a hook has run, as `etcd/0 systemctl start ...`, except to set its timer.
     pub calls: Vec<String>,
     /// Replaces the answer to each call that contains the key, except to those that only report.
     pub answers: BTreeMap<String, Answer>,
@@ -230,7 +230,9 @@ impl Programs for Machine {
             if name == "status-set" {
                 world.check_status(&call.args);
             }
-            world.calls.push(line);
+            if !line.contains("-timer-") {
+                world.calls.push(line);
+            }
             found
         };
         let stdin = stdin.map(|bytes| String::from_utf8(bytes).unwrap());
@@ -323,7 +325,7 @@ impl World {
         success(&json!({ "id": id.as_str() }))
     }
 
-    fn unix_time(&self) -> Duration {
+    pub fn unix_time(&self) -> Duration {
         self.epoch + self.now
     }
 

@@ -3,7 +3,7 @@
 
 mod backups;
 mod catalog;
-mod gateway;
+pub mod gateway;
 pub mod handover;
 pub mod invariants;
 pub mod operator;

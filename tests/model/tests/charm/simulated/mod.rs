@@ -61,6 +61,7 @@ pub fn add(suite: &mut Suite<'_>) {
     suite.simulated("data_is_handed_over_without_goal_state", || {
         handover::provider_replaced(Version::V3_6, false)
     });
+    crate::clock::add_simulated(suite);
     client_ca::add(suite);
     data::add(suite);
     member::add(suite);

@@ -1,0 +1,272 @@
+//! What must happen on time although `update-status` comes only once an hour, and hooks that must not wait for each
+//! other. The scenarios run with fake members and with real ones.
+
+use std::fs;
+use std::time::Duration;
+
+use model::{EXEC_HOOK, Fault, FaultKind, Options, Version};
+use quorate_tests::cases;
+
+use crate::common::{APP, Etcd, Generation, Provider, Suite, is_simulated};
+use crate::safety::gateway::Gateway;
+use crate::safety::invariants::History;
+
+/// The longest `update-status-hook-interval` that Juju accepts.
+const HOUR: Duration = Duration::from_secs(3600);
+
+const TLS: (&str, &str) = ("tls", "true");
+
+pub fn add_simulated(suite: &mut Suite<'_>) {
+    cases!(
+        suite.scenario(),
+        tls_grace_ends_on_time,
+        tls_grace_ends_on_time_after_a_reboot_and_a_new_juju_leader,
+        tls_grace_ends_although_the_hook_of_its_timer_fails,
+        ca_rotation_ends_without_update_status,
+        short_certificates_are_renewed_before_they_expire,
+        writes_resume_soon_after_all_addresses_change,
+        writes_resume_soon_after_all_addresses_change_with_tls,
+        member_keeps_its_address_until_its_certificate_names_the_new_one,
+        no_hook_waits_for_the_restart_lock,
+        timer_does_not_run_beside_a_failed_hook,
+        healthy_units_run_no_hook_by_themselves
+    );
+    suite.simulated("tls_grace_ends_on_time_juju_2", || tls_grace_ends_on_time(Version::V2_9));
+}
+
+pub fn add_real(suite: &mut Suite<'_>) {
+    suite.on_both_jujus("tls_grace_ends_on_time", tls_grace_ends_on_time);
+    suite.on_both_jujus(
+        "short_certificates_are_renewed_before_they_expire",
+        short_certificates_are_renewed_before_they_expire,
+    );
+    suite.on_both_jujus(
+        "writes_resume_soon_after_all_addresses_change",
+        writes_resume_soon_after_all_addresses_change,
+    );
+    suite.on_both_jujus(
+        "writes_resume_soon_after_all_addresses_change_with_tls",
+        writes_resume_soon_after_all_addresses_change_with_tls,
+    );
+}
+
+/// An application with a client on `db`, in a model whose `update-status` comes later than any case ends.
+fn deployed(juju: Version, count: u32, config: &[(&str, &str)]) -> Etcd {
+    let options = Options {
+        seed: 23,
+        juju,
+        is_parallel: true,
+        update_status_every: HOUR,
+        has_fast_update_status: false,
+        ..Options::default()
+    };
+    let etcd = Etcd::deployed_as(options, count, config, &[]);
+    etcd.model.deploy_consumer("app", 1).unwrap();
+    etcd.model.relate("app:etcd", "etcd:db").unwrap();
+    etcd
+}
+
+fn healthy(juju: Version, count: u32, config: &[(&str, &str)]) -> Etcd {
+    let etcd = deployed(juju, count, config);
+    etcd.becomes_healthy();
+    etcd
+}
+
+/// Runs hooks until the condition holds, also in the middle of one, and returns how long that took.
+fn time_until(etcd: &Etcd, what: &str, mut holds: impl FnMut() -> bool) -> Duration {
+    let began = etcd.model.elapsed();
+    etcd.eventually(what, || {
+        if !etcd.model.step() {
+            etcd.model.wait(Duration::from_millis(200));
+        }
+        holds().then_some(())
+    });
+    etcd.model.elapsed() - began
+}
+
+/// Checks how long something took on simulated time. Real time depends on the machine's load.
+#[track_caller]
+fn assert_within(took: Duration, limit_s: u64) {
+    assert!(!is_simulated() || took.as_secs() < limit_s, "it took {took:?}");
+}
+
+fn accepts_http(etcd: &Etcd) -> bool {
+    etcd.client_urls().into_iter().any(|url| Gateway::anonymous(url).answers(etcd))
+}
+
+/// Turns TLS on, and returns once the grace period has begun. Returns the Unix time of its end.
+fn begin_grace(etcd: &Etcd, grace_s: i64) -> i64 {
+    etcd.model.set_config(APP, &[TLS, ("tls-grace", &grace_s.to_string())]).unwrap();
+    let since = || etcd.peer_bag(APP).remove("tls-told-since");
+    time_until(etcd, "the grace period begins", || since().is_some());
+    since().unwrap().parse::<i64>().unwrap() + grace_s
+}
+
+fn assert_http_ends_at(etcd: &Etcd, end_s: i64) {
+    time_until(etcd, "HTTP is refused", || !accepts_http(etcd));
+    let late_s = u64::try_from(etcd.unix_s() - end_s).expect("HTTP ends after the grace period");
+    assert_within(Duration::from_secs(late_s), 45);
+    time_until(etcd, "the units are healthy", || etcd.what_is_wrong().is_none());
+    History::default().extend(etcd).unwrap();
+}
+
+fn tls_grace_ends_on_time(juju: Version) {
+    let etcd = healthy(juju, 3, &[]);
+    let end_s = begin_grace(&etcd, if is_simulated() { 90 } else { 15 });
+    assert_http_ends_at(&etcd, end_s);
+    etcd.hooks_never_failed();
+}
+
+fn tls_grace_ends_on_time_after_a_reboot_and_a_new_juju_leader(juju: Version) {
+    let etcd = healthy(juju, 3, &[]);
+    let end_s = begin_grace(&etcd, 900);
+    etcd.model.drain().unwrap();
+    let leader = etcd.others(&etcd.juju_leader()).remove(0);
+    etcd.model.move_leader(&leader).unwrap();
+    etcd.model.drain().unwrap();
+    etcd.model.kill_machine(&leader).unwrap();
+    etcd.model.start_machine(&leader).unwrap();
+    assert_http_ends_at(&etcd, end_s);
+}
+
+fn tls_grace_ends_although_the_hook_of_its_timer_fails(juju: Version) {
+    let etcd = healthy(juju, 1, &[]);
+    let end_s = begin_grace(&etcd, 90);
+    etcd.model.drain().unwrap();
+    let (unit, hook) = (etcd.juju_leader(), Some(EXEC_HOOK.to_owned()));
+    etcd.model.inject(Fault { unit, hook, after_tool_calls: 3, what: FaultKind::KillHook });
+    assert_http_ends_at(&etcd, end_s);
+    assert!(etcd.model.journal_text(usize::MAX).contains("juju-exec FAILED"));
+}
+
+fn ca_rotation_ends_without_update_status(juju: Version) {
+    let etcd = healthy(juju, 3, &[TLS, ("tls-grace", "120")]);
+    let trust = || etcd.peer_bag(APP)["tls-trust"].clone();
+    let old = trust();
+    let params = serde_json::json!({"authority": true});
+    etcd.model.run_action(&etcd.juju_leader(), "renew-certificates", &params).unwrap();
+    let took = time_until(&etcd, "the old CA is dropped", || !trust().contains(&old));
+    assert!(took.as_secs() >= 240, "{took:?}");
+    assert_within(took, 300);
+    etcd.model.drain().unwrap();
+    History::default().extend(&etcd).unwrap();
+}
+
+fn short_certificates_are_renewed_before_they_expire(juju: Version) {
+    let etcd = deployed(juju, 1, &[]);
+    let provider = Provider::related(&etcd, Generation::One);
+    provider.sign_for(if is_simulated() { 240 } else { 60 });
+    etcd.settle("the unit has a certificate", |etcd| {
+        provider.answer(etcd);
+        etcd.what_is_wrong().is_none()
+    });
+    let file = etcd.model.root("etcd/0").unwrap().join("etc/quorate/etcd-0/tls/member.pem");
+    let expiry_s = || tls::make::inspect(&fs::read_to_string(&file).unwrap()).unwrap().not_after;
+    for _ in 0..if is_simulated() { 4 } else { 1 } {
+        let expires_s = expiry_s();
+        time_until(&etcd, "the certificate is renewed", || {
+            provider.answer(&etcd);
+            assert!(etcd.unix_s() < expiry_s(), "the certificate has expired");
+            expiry_s() > expires_s
+        });
+    }
+    etcd.settle("the unit is healthy", |etcd| {
+        provider.answer(etcd);
+        etcd.what_is_wrong().is_none()
+    });
+    History::default().extend(&etcd).unwrap();
+}
+
+fn writes_resume_soon_after_all_addresses_change(juju: Version) {
+    all_addresses_change(&healthy(juju, 3, &[]));
+}
+
+fn writes_resume_soon_after_all_addresses_change_with_tls(juju: Version) {
+    all_addresses_change(&healthy(juju, 3, &[TLS]));
+}
+
+fn all_addresses_change(etcd: &Etcd) {
+    let mut history = History::default();
+    history.extend(etcd).unwrap();
+    for unit in etcd.units() {
+        etcd.model.kill_machine(&unit).unwrap();
+        etcd.model.change_address(&unit).unwrap();
+    }
+    let hooks_before = etcd.model.hook_count();
+    etcd.units().iter().for_each(|unit| etcd.model.start_machine(unit).unwrap());
+
+    // No member can be ready before the first hook has published its address.
+    let first = time_until(etcd, "a hook ends", || etcd.model.hook_count() > hooks_before);
+    assert_within(first, 5);
+    let journal = etcd.model.journal();
+    let shown = &etcd.model.status().units[&journal[hooks_before].unit].status;
+    assert!(!is_simulated() || shown.status != "active", "{shown:?}");
+
+    let took = time_until(etcd, "all units are healthy", || etcd.what_is_wrong().is_none());
+    assert_within(took, 40);
+    etcd.model.drain().unwrap();
+    history.extend(etcd).unwrap();
+    history.check_everywhere(etcd).unwrap();
+}
+
+/// The old address still works, as after `juju bind`. The Juju leader can sign only after the hook has ended.
+fn member_keeps_its_address_until_its_certificate_names_the_new_one(juju: Version) {
+    let etcd = healthy(juju, 3, &[TLS]);
+    let unit = etcd.others(&etcd.juju_leader()).remove(0);
+    let address = etcd.model.change_address(&unit).unwrap();
+    let took = time_until(&etcd, "the member has moved", || {
+        let is_published = etcd.peer_bag(&unit)["peer-url"].contains(&format!("//{address}:"));
+        let is_listed = etcd.peer_bag(APP)["cluster"].contains(&format!("//{address}:"));
+        is_published && is_listed && etcd.what_is_wrong().is_none()
+    });
+    assert_within(took, 30);
+    etcd.model.drain().unwrap();
+    History::default().extend(&etcd).unwrap();
+}
+
+fn no_hook_waits_for_the_restart_lock(juju: Version) {
+    let etcd = healthy(juju, 3, &[]);
+    assert_eq!(etcd.admin("etcd/0", &["turn", "take", "restart", "--ttl-s", "200"]).0, Some(0));
+    etcd.model.kill_machine("etcd/0").unwrap();
+    etcd.model.set_config(APP, &[("heartbeat-interval", "120")]).unwrap();
+    let has_ended = || etcd.model.status().units["etcd/1"].running.is_empty();
+    etcd.model.step();
+    assert_within(time_until(&etcd, "the hook ends", has_ended), 5);
+    etcd.model.start_machine("etcd/0").unwrap();
+    let took = time_until(&etcd, "all members have the option", || {
+        let has_it = |unit: &String| {
+            let file = format!("etc/quorate/{}/member.env", unit.replace('/', "-"));
+            fs::read_to_string(etcd.model.root(unit).unwrap().join(file))
+                .unwrap()
+                .contains("\"120\"")
+        };
+        etcd.units().iter().all(has_it) && etcd.what_is_wrong().is_none()
+    });
+    assert_within(took, 90);
+}
+
+/// Juju runs commands on a unit that is in error. Such a command does not know what the failed hook was about.
+fn timer_does_not_run_beside_a_failed_hook(juju: Version) {
+    let etcd = healthy(juju, 1, &[]);
+    begin_grace(&etcd, 90);
+    etcd.model.drain().unwrap();
+    etcd.model.break_tool("config-get", Some("no answer"));
+    etcd.model.set_config(APP, &[("heartbeat-interval", "120")]).unwrap();
+    etcd.model.drain().unwrap();
+    etcd.model.break_tool("config-get", None);
+    etcd.model.pass(Duration::from_secs(300));
+    etcd.model.drain().unwrap();
+    assert_eq!(etcd.model.journal().last().unwrap().hook, EXEC_HOOK);
+    assert!(accepts_http(&etcd));
+    etcd.model.resolve("etcd/0", true).unwrap();
+    assert_http_ends_at(&etcd, etcd.unix_s());
+}
+
+fn healthy_units_run_no_hook_by_themselves(juju: Version) {
+    let etcd = healthy(juju, 3, &[TLS, ("auth", "true")]);
+    etcd.model.drain().unwrap();
+    let hooks = etcd.model.hook_count();
+    etcd.model.pass(HOUR / 2);
+    etcd.model.drain().unwrap();
+    assert_eq!(etcd.model.hook_count(), hooks);
+}
