@@ -3,11 +3,11 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use health::Verdict;
+use health::{StopVerdict, Verdict, VoterState, may_stop};
 use juju::{Status, UnitName};
 
 use crate::features::member::defaults;
-use crate::model::agent::{AgentStatus, State, unit_text};
+use crate::model::agent::{AgentStatus, Member, State, unit_text};
 use crate::model::data::Storage;
 use crate::model::databag::status_of;
 use crate::model::facts::{Facts, ServiceState};
@@ -112,6 +112,7 @@ fn most_urgent_note(
     let security = &facts.security;
     let advice = |line: Option<String>| line.map(|line| (Status::Active, line));
     let notes = [
+        blocked_removal(facts, agent).map(|line| (Status::Blocked, line)),
         advice(defaults::space_warning(facts, agent)),
         advice(security.is_rotating_ca.then(|| TlsText::RotatingCa.to_string())),
         outcome.waiting.clone().map(|line| (Status::Waiting, line)),
@@ -144,6 +145,28 @@ fn with_note(
         return (status, width.both(&health, &note).unwrap_or(health));
     }
     (status, width.join(&health, &note))
+}
+
+/// A dying unit whose vote the cluster needs, because other voters are down. Its own status shows only that its hook has
+/// failed, while Juju waits to retry.
+fn blocked_removal(facts: &Facts, agent: &AgentStatus) -> Option<String> {
+    let goal = facts.goal.as_ref()?;
+    for voter in voters(agent).filter(|voter| voter.is_alive == Some(true)) {
+        let Some(unit) = UnitName::from_member_name(&voter.name) else { continue };
+        if goal.get(&unit) != Some(&true) {
+            continue;
+        }
+        let state = |other: &Member| match other.is_alive {
+            Some(false) => VoterState::Absent,
+            Some(true) | None => VoterState::Serving,
+        };
+        let others = voters(agent).filter(|other| other.id != voter.id);
+        let others: Vec<_> = others.map(|other| (other.id.clone(), state(other))).collect();
+        if matches!(may_stop(VoterState::Serving, &others), StopVerdict::LosesQuorum(..)) {
+            return Some(UnitText::OtherCannotLeave { unit: &unit }.to_string());
+        }
+    }
+    None
 }
 
 /// Voters that were added by hand. They count toward the quorum, but the charm neither restarts nor removes them.

@@ -3,17 +3,20 @@
 use std::time::Duration;
 
 use json_types::error_code;
-use juju::{Hook, Level, Status};
+use juju::{Hook, Level, Scope, Status};
 
 use super::decide::{self, ShutdownVerdict};
 use super::execute::Executor;
 use crate::machine::unit::Unit;
 use crate::model::agent::AgentStatus;
 use crate::model::error::{AgentError, CommandError, Error};
-use crate::model::facts::ServiceState;
+use crate::model::facts::{Facts, ServiceState};
 use crate::model::plan::Outcome;
-use crate::model::status::MemberText;
+use crate::model::status::{MemberText, with_unit_prefix};
 use crate::model::stored_state::Leaving;
+
+/// The pause between two requests to leave. Each also calls the Juju controller.
+const RETRY_PAUSE: Duration = Duration::from_secs(1);
 
 /// What follows one request to leave the cluster.
 enum LeaveVerdict {
@@ -39,7 +42,10 @@ impl Executor<'_> {
         let reason_to_stop = self.unit.wait_for(self.unit.limits.leave_max, || {
             match self.try_to_leave(self.unit.host.elapsed() - began) {
                 LeaveVerdict::Stop(reason) => Some(reason),
-                LeaveVerdict::AwaitHandOver | LeaveVerdict::Retry => None,
+                LeaveVerdict::AwaitHandOver | LeaveVerdict::Retry => {
+                    self.unit.host.sleep(RETRY_PAUSE);
+                    None
+                }
             }
         });
         if let Some(reason) = reason_to_stop {
@@ -76,7 +82,18 @@ impl Executor<'_> {
     /// Shows that the member is leaving, or why it cannot.
     fn show_leaving(&self, agent: Option<&AgentStatus>) -> Result<(), Error> {
         match self.obstacle(agent) {
-            Some(line) => self.unit.set_status(Status::Blocked, &line)?,
+            Some(line) => {
+                self.unit.set_status(Status::Blocked, &line)?;
+                // No other unit can set the application's status while this one leads.
+                if self.facts.is_juju_leader {
+                    let line = with_unit_prefix(&self.facts.unit, &line);
+                    self.unit.tolerate(self.unit.tools.status_set(
+                        Scope::App,
+                        Status::Blocked,
+                        &line,
+                    ));
+                }
+            }
             None if agent.is_some_and(is_only_voter) && self.facts.others_stay() => {
                 self.unit.set_status(Status::Maintenance, MemberText::HandingOver)?;
             }
@@ -152,8 +169,12 @@ impl Executor<'_> {
         if !agent.is_ready {
             return;
         }
+        // The operator may have followed the status, and removed a dead unit during this hook.
+        let goal = self.facts.goal.as_ref().and_then(|_| self.unit.tools.goal_state().ok());
+        let goal = goal.filter(|goal| goal.contains_key(&self.facts.unit));
+        let facts = Facts { goal: goal.or_else(|| self.facts.goal.clone()), ..self.facts.clone() };
         for member in &agent.members {
-            if decide::is_dead_and_removed(self.facts, member) {
+            if decide::is_dead_and_removed(&facts, member) {
                 remove_orphan(self.unit, &member.name);
             }
         }

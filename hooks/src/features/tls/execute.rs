@@ -115,6 +115,15 @@ pub(super) fn execute(unit: &Unit, decision: &mut Decision) -> Result<(), Error>
     write_files(&unit.paths, &decision.store)
 }
 
+/// Makes a serving member load its new certificate now. By itself it would do so within five seconds, in which the unit
+/// may already have published an address that only the new certificate names.
+pub(super) fn reload_certificate(unit: &Unit, facts: &Facts, store: &CredentialStore) {
+    let is_serving = facts.agent.as_ref().is_some_and(|agent| agent.state == State::Member);
+    if is_serving && store.phase.accepts_tls() {
+        unit.tolerate(unit.service().send_sighup());
+    }
+}
+
 /// Makes the member reload the CA files unless it has, and records whether it did.
 pub(super) fn reload_trust(
     unit: &Unit,

@@ -124,6 +124,9 @@ fn reconcile_members(
     let (security, client_entries) = context.conclude(&mut decision);
     execute::execute(unit, &mut decision)?;
     let Decision { store, app_databag, offers, requests, .. } = decision;
+    if store.active(MEMBER) != found.active(MEMBER) {
+        execute::reload_certificate(unit, facts, &store);
+    }
     if let Some(provider) = &context.provider {
         write_entries(unit, &provider.relation, Scope::Unit, &provider.own, &requests)?;
     }

@@ -26,6 +26,7 @@ pub(crate) enum UnitText<'a> {
     ClusterLost { has_archive: bool },
     TlsFilesUnusable { reason: &'a str },
     GoalStateFails,
+    OtherCannotLeave { unit: &'a UnitName },
     VotersWithoutUnit(&'a [String]),
     UnusedStorage { storage: &'a StorageId },
     ArchivedData { archive: &'a Path },
@@ -80,6 +81,9 @@ impl fmt::Display for UnitText<'_> {
             ),
             Self::GoalStateFails => {
                 f.write_str("goal-state fails, so removed units may be missed: see juju debug-log")
+            }
+            Self::OtherCannotLeave { unit } => {
+                write!(f, "{unit} cannot leave: start or force-remove the units that are down")
             }
             Self::VotersWithoutUnit([name]) => {
                 write!(f, "voter {name} has no unit: remove that member unless it is meant to stay")

@@ -109,7 +109,7 @@ fn unit(names: &Names) -> Texts {
         Maintenance: Starting { reason }, Rejoining, Removed;
         Blocked: CannotStart { reason, service }, ServiceDown { service }, LeftWithStorage { unit: &names.unit },
             OtherCluster { own: CLUSTER, known: CLUSTER }, ClusterLost { has_archive: true },
-            TlsFilesUnusable { reason };
+            TlsFilesUnusable { reason }, OtherCannotLeave { unit: &names.unit };
     } except Healthy, Unhealthy)
 }
 

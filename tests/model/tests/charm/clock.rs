@@ -29,6 +29,8 @@ pub fn add_simulated(suite: &mut Suite<'_>) {
         member_keeps_its_address_until_its_certificate_names_the_new_one,
         no_hook_waits_for_the_restart_lock,
         timer_does_not_run_beside_a_failed_hook,
+        juju_leader_that_cannot_leave_says_so_until_it_can,
+        other_unit_that_cannot_leave_says_so_until_it_can,
         healthy_units_run_no_hook_by_themselves
     );
     suite.simulated("tls_grace_ends_on_time_juju_2", || tls_grace_ends_on_time(Version::V2_9));
@@ -260,6 +262,39 @@ fn timer_does_not_run_beside_a_failed_hook(juju: Version) {
     assert!(accepts_http(&etcd));
     etcd.model.resolve("etcd/0", true).unwrap();
     assert_http_ends_at(&etcd, etcd.unix_s());
+}
+
+fn juju_leader_that_cannot_leave_says_so_until_it_can(juju: Version) {
+    let etcd = healthy(juju, 3, &[]);
+    cannot_leave_stays_visible(&etcd, &etcd.juju_leader());
+}
+
+fn other_unit_that_cannot_leave_says_so_until_it_can(juju: Version) {
+    let etcd = healthy(juju, 3, &[]);
+    cannot_leave_stays_visible(&etcd, &etcd.others(&etcd.juju_leader())[0]);
+}
+
+/// Between the retries of its last hook, Juju shows the leaving unit only as being in error.
+fn cannot_leave_stays_visible(etcd: &Etcd, leaving: &str) {
+    let dead = etcd.others(leaving).into_iter().find(|unit| *unit != etcd.juju_leader()).unwrap();
+    etcd.model.kill_machine(&dead).unwrap();
+    etcd.model.wait(Duration::from_secs(10));
+    etcd.model.remove_unit(leaving).unwrap();
+    // Juju 4.0 runs no hook on the peers of a dying unit.
+    etcd.model.update_status();
+    let began = etcd.model.elapsed();
+    time_until(etcd, "several hooks have failed", || {
+        let (status, waited_s) = (etcd.model.status(), (etcd.model.elapsed() - began).as_secs());
+        for shown in [&status.units[leaving].workload, &status.apps[APP].status] {
+            assert!(waited_s < 20 || shown.message.contains("cannot leave"), "{shown:?}");
+        }
+        waited_s > 400
+    });
+    etcd.model.force_remove_unit(&dead).unwrap();
+    etcd.model.update_status();
+    assert_within(time_until(etcd, "the unit has left", || etcd.units().len() == 1), 30);
+    etcd.settle("the last unit is healthy", |etcd| etcd.what_is_wrong().is_none());
+    History::default().extend(etcd).unwrap();
 }
 
 fn healthy_units_run_no_hook_by_themselves(juju: Version) {
