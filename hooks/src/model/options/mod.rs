@@ -9,7 +9,7 @@ pub(crate) mod values;
 use json_types::phrases::ENVIRONMENT_VARIABLE;
 use juju::Config;
 
-use super::status::{MemberText, in_juju_terms};
+use super::status::MemberText;
 use serde::{Deserialize, Serialize};
 
 use values::{boolean, int, text};
@@ -220,13 +220,14 @@ pub fn refusal(reason: &str, options: &Options) -> String {
         if let Some((before, after)) =
             reason.split_once(&format!("{ENVIRONMENT_VARIABLE} {variable}: "))
         {
-            return format!("{before}option {option}: {}", in_juju_terms(after, "correct it"));
+            let value = before.trim_start_matches("invalid value ").trim_end_matches(" for ");
+            return MemberText::OptionRejected { option, value, reason: after }.to_string();
         }
     }
     if options.extra_args.is_empty() {
         MemberText::SettingsRejected { reason }.to_string()
     } else {
-        format!("option extra-args: {reason}")
+        MemberText::ExtraArgsRejected { reason }.to_string()
     }
 }
 
@@ -363,7 +364,7 @@ mod tests {
         let flags = Options::read(&config(r#"{"extra-args":"--bogus"}"#)).unwrap();
         let variable = "invalid value \"abc\" for environment variable \
                         ETCD_AUTO_COMPACTION_RETENTION: expected a number of hours";
-        let expected = "invalid value \"abc\" for option auto-compaction-retention: expected a number of hours";
+        let expected = "option auto-compaction-retention is \"abc\": expected a number of hours";
         assert_eq!(refusal(variable, &plain), expected);
         assert_eq!(refusal(variable, &flags), expected);
         let flag = "flag provided but not defined: --bogus";

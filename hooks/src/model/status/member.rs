@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use super::foreign::cause_in;
+use super::foreign::{cause_in, in_juju_terms};
 use crate::model::health::Reason;
 
 /// What the member does or waits for, or why a change was not applied. A `remedy` is a [`super::ReleaseRemedy`].
@@ -23,6 +23,16 @@ pub(crate) enum MemberText<'a> {
         error: &'a str,
     },
     SettingsRejected {
+        reason: &'a str,
+    },
+    /// `value` is quoted, and `reason` says what the agent expects.
+    OptionRejected {
+        option: &'a str,
+        value: &'a str,
+        reason: &'a str,
+    },
+    /// `reason` may name the operator's own flag.
+    ExtraArgsRejected {
         reason: &'a str,
     },
     ReleaseRejectsSettings {
@@ -92,7 +102,9 @@ impl fmt::Display for MemberText<'_> {
             Self::RestartPostponed(fault) => write!(f, "restart postponed, {fault}"),
             Self::UpgradePostponed(fault) => write!(f, "upgrade postponed, {fault}"),
             Self::CheckTimedOut { error } => write!(f, "cannot check the new settings yet: {}; wait for the next attempt", cause_in(error)),
-            Self::SettingsRejected { reason } => write!(f, "the agent rejects the configuration: {}; correct the changed options", cause_in(reason)),
+            Self::OptionRejected { option, value, reason } => write!(f, "option {option} is {value}: {}", in_juju_terms(reason, "correct it")),
+ Self::ExtraArgsRejected { reason } => write!(f, "option extra-args: {reason}"),
+ Self::SettingsRejected { reason } => write!(f, "the agent rejects the configuration: {}; correct the changed options", cause_in(reason)),
  Self::ReleaseRejectsSettings { release, reason, remedy } => {
  write!(f, "release {release} cannot run here: {}; {remedy}", cause_in(reason))
             }

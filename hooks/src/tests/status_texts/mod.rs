@@ -13,7 +13,7 @@ use samples::Sample;
 const MESSAGE_BYTES_MAX: usize = 120;
 
 /// A remedy begins with one of these words.
-const REMEDY_VERBS: &str = "add afterwards, assign attach change check correct create delete free grant juju lower make \
+const REMEDY_VERBS: &str = "add afterwards, assign attach change check correct create delete expected free grant juju lower make \
     refresh relate remove repair reset revoke run save see set sign start stop upgrade use wait write if";
 
 /// The values that texts are rendered with.

@@ -120,6 +120,7 @@ fn release_remedies() -> [&'static str; 3] {
 fn member(names: &Names) -> Texts {
     let (release, reason, error) = (RELEASE, names.foreign.as_str(), names.foreign.as_str());
     let (unit, ports, quota_bytes) = (names.units[0].as_str(), &[23790, 23800], 1920 << 20);
+    let expected = "expected a whole number";
     let mut texts = Vec::new();
     for (fault, remedy) in faults(names).iter().zip(release_remedies().into_iter().cycle()) {
         texts.extend(variants!(MemberText {
@@ -129,6 +130,8 @@ fn member(names: &Names) -> Texts {
             Waiting: AwaitingPeerRelation, AwaitingBootstrapUnit, AwaitingQuota, AwaitingAddress, CheckTimedOut { error };
             Maintenance: Installing, Starting, Restarting, AwaitingRestartLock, Leaving, HandingOver;
             Blocked: AlarmPreventsRestart, RestartPostponed(fault), UpgradePostponed(fault), SettingsRejected { reason },
+                OptionRejected { option: "auto-compaction-retention", value: &names.value, reason: expected },
+                ExtraArgsRejected { reason: &format!("invalid value {:?} for flag --max-wals: {expected}", names.value) },
                 ReleaseRejectsSettings { release, reason, remedy }, ReleaseUnusable { release, error, remedy },
                 PortsInUse(ports), PortOpenedByOtherUnit(23790), RolledBackForPorts(ports), OptionsRolledBack,
                 ReleaseRolledBack { release, remedy }, TrialInconclusive, OptionsFailedOn { unit },
