@@ -79,9 +79,9 @@ impl fmt::Display for UnitText<'_> {
                 "the member cannot load its TLS files: {}; run action renew-certificates",
                 cause_in(reason)
             ),
-            Self::GoalStateFails => {
-                f.write_str("goal-state fails, so removed units may be missed: see juju debug-log")
-            }
+            Self::GoalStateFails => f.write_str(
+                "goal-state fails, so removed units may be missed: see juju debug-log --replay",
+            ),
             Self::OtherCannotLeave { unit } => {
                 write!(f, "{unit} cannot leave: start or force-remove the units that are down")
             }

@@ -141,7 +141,9 @@ fn every_blocked_status_ends_with_a_remedy() {
 fn no_status_names_a_flag_or_a_command_of_the_server() {
     let is_unusable = |text: &String| {
         // Option extra-args takes the server's flags.
-        let text = text.replace("juju add-unit --attach-storage", "");
+        let text = text
+            .replace("juju add-unit --attach-storage", "")
+            .replace("juju debug-log --replay", "");
         (text.contains("--") && !text.contains("extra-args")) || text.contains("quoratectl member")
     };
     assert_none(

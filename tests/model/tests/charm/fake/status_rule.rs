@@ -6,7 +6,7 @@ use super::World;
 const MESSAGE_BYTES_MAX: usize = 120;
 
 /// The flags of `juju` that a status may name.
-const JUJU_FLAGS: [&str; 1] = ["--attach-storage"];
+const JUJU_FLAGS: [&str; 2] = ["--attach-storage", "--replay"];
 
 impl World {
     /// Records the message of a call of `status-set` if a Juju operator cannot read or follow it.
