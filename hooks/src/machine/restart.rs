@@ -11,7 +11,7 @@ use crate::model::agent::{AgentStatus, State, is_ready};
 use crate::model::error::{AgentError, CommandError};
 use crate::model::health::{Reason, may_restart, other_voters, own_member};
 use crate::model::limits::LOCK_TTL;
-use crate::model::stored_state::RestartWait;
+use crate::model::stored_state::{FailedRequests, RestartWait};
 
 /// The lock that a member holds while it restarts.
 const RESTART: &str = "restart";
@@ -19,6 +19,9 @@ const RESTART: &str = "restart";
 /// Number of systemd restarts after which the hook stops waiting for the member. With `RestartSec` this takes more than
 /// ten seconds, longer than the previous process can hold a port or a file lock.
 const RESTARTS_MAX: u64 = 10;
+
+/// Requests for the lock that find no quorum show one outage only if they follow each other within this many seconds.
+const SERIES_PAUSE_MAX_S: u64 = 15;
 
 /// Whether this member may restart now.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -47,10 +50,11 @@ pub fn take_lock(unit: &Unit) -> Result<RestartLock, AgentError> {
 /// Requests the restart lock once. `wait` has what earlier requests for the same restart have met.
 pub fn request_lock(unit: &Unit, wait: &mut RestartWait) -> Result<RestartLock, AgentError> {
     let (agent, now_s) = (unit.agent(), unit.host.now().as_secs());
-    let failing_since_s = wait.failing_since_s.take().unwrap_or(now_s);
+    let (no_space_since_s, no_quorum) = (wait.no_space_since_s.take(), wait.no_quorum.take());
+    let is_lasting = |since_s| now_s.saturating_sub(since_s) >= unit.limits.no_quorum_max.as_secs();
     let Err(error) = agent.take_lock(RESTART, LOCK_TTL) else { return Ok(RestartLock::Held) };
     if error.code() == error_code::TAKEN {
-        wait.taken_at_s = Some(now_s);
+        wait.refused_at_s = Some(now_s);
         return Ok(RestartLock::Taken);
     }
     if error.code() == error_code::CORRUPT {
@@ -59,8 +63,6 @@ pub fn request_lock(unit: &Unit, wait: &mut RestartWait) -> Result<RestartLock, 
     if matches!(error, AgentError::Command(CommandError::NotRun { .. })) {
         return Err(error);
     }
-    wait.failing_since_s = Some(failing_since_s);
-    let is_lasting = now_s.saturating_sub(failing_since_s) >= unit.limits.no_quorum_max.as_secs();
     if error.code() == error_code::NO_SPACE {
         if is_only_impaired_voter(unit) {
             return Ok(RestartLock::NotNeeded);
@@ -70,12 +72,18 @@ pub fn request_lock(unit: &Unit, wait: &mut RestartWait) -> Result<RestartLock, 
         if agent.disarm().is_ok() && agent.take_lock(RESTART, LOCK_TTL).is_ok() {
             return Ok(RestartLock::Held);
         }
-        return Ok(if is_lasting { RestartLock::Alarm } else { RestartLock::Taken });
+        let since_s = no_space_since_s.unwrap_or(now_s);
+        (wait.no_space_since_s, wait.refused_at_s) = (Some(since_s), Some(now_s));
+        return Ok(if is_lasting(since_s) { RestartLock::Alarm } else { RestartLock::Taken });
     }
+    // Two failures with a long pause between them may be two elections.
+    let series = no_quorum.filter(|one| now_s.saturating_sub(one.last_s) <= SERIES_PAUSE_MAX_S);
+    let first_s = series.map_or(now_s, |series| series.first_s);
+    wait.no_quorum = Some(FailedRequests { first_s, last_s: unit.host.now().as_secs() });
     // The quorum may be missing because the lock's holder restarts.
     let may_be_held =
-        wait.taken_at_s.is_some_and(|at_s| now_s.saturating_sub(at_s) < LOCK_TTL.as_secs());
-    if is_lasting && !may_be_held {
+        wait.refused_at_s.is_some_and(|at_s| now_s.saturating_sub(at_s) < LOCK_TTL.as_secs());
+    if is_lasting(first_s) && !may_be_held {
         unit.log(Level::Warning, &format!("restarting without the restart lock: {error}"));
         return Ok(RestartLock::NotNeeded);
     }
@@ -168,4 +176,33 @@ pub fn wait_ready(unit: &Unit, time_max: Duration) -> Result<Option<AgentStatus>
         }
     });
     last
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::tests::fixture::scripted;
+
+    const NO_QUORUM: &str = r#"{"code":"no-quorum","error":"no quorum"}"#;
+
+    /// The results of requests that follow these pauses, in seconds, and find no quorum.
+    fn without_quorum(mut wait: RestartWait, pauses_s: &[u64]) -> Vec<RestartLock> {
+        let unit = scripted(|_| (1, NO_QUORUM.to_owned()));
+        let request = |pause_s: &u64| {
+            unit.host.sleep(Duration::from_secs(*pause_s));
+            request_lock(&unit, &mut wait).unwrap()
+        };
+        pauses_s.iter().map(request).collect()
+    }
+
+    #[test]
+    fn only_a_lasting_outage_permits_a_restart_without_the_lock() {
+        use RestartLock::{NotNeeded, Taken};
+        let none = RestartWait::default();
+        assert_eq!(without_quorum(none, &[0, 10, 10]), [Taken, Taken, NotNeeded]);
+        assert_eq!(without_quorum(none, &[0, 300, 300]), [Taken; 3], "three elections");
+        let alarm = RestartWait { no_space_since_s: Some(0), refused_at_s: Some(0), ..none };
+        assert_eq!(without_quorum(alarm, &[60, 10, 10]), [Taken; 3], "the winner restarts");
+        assert_eq!(without_quorum(alarm, &[300, 10, 10]), [Taken, Taken, NotNeeded]);
+    }
 }

@@ -1,12 +1,12 @@
 //! The unit's timer: a transient systemd timer that runs the reconcile through `juju-exec` at the next deadline.
 //!
-//! A reboot deletes the timer, and the `start` hook that follows sets a new one. Nothing of it outlasts a refresh to an
-//! earlier charm.
+//! A reboot deletes the timer, and the `start` hook that follows sets a new one. After a refresh to an earlier charm, the
+//! last timer runs that charm's `update-status`.
 //!
 //! Juju runs such a command even on a unit that is in error, where it would not know that the failed hook was detaching
-//! the storage or ending a relation. So each hook of Juju's first deletes the [`TimerRecord`], and a timer's hook does
-//! nothing without one.
+//! the storage or ending a relation. So each hook of Juju's suspends the timer until the hook has succeeded.
 
+use std::fs;
 use std::process::Command;
 use std::time::Duration;
 
@@ -48,7 +48,22 @@ impl Unit {
 }
 
 impl Timer<'_> {
-    /// `None` if the timer's hook must do nothing.
+    /// Makes the timer's hooks do nothing. The marker need not be durable, because Juju repeats a hook after a power loss.
+    pub(crate) fn suspend(self) -> Result<(), FileError> {
+        let (folder, marker) = (self.0.paths.charm_state(), self.0.paths.unfinished_hook());
+        let written = fs::create_dir_all(folder).and_then(|()| fs::write(&marker, ""));
+        written.map_err(FileError::of("write", &marker))
+    }
+
+    pub(crate) fn resume(self) -> Result<(), FileError> {
+        files::remove(&self.0.paths.unfinished_hook())
+    }
+
+    pub(crate) fn is_suspended(self) -> bool {
+        self.0.paths.unfinished_hook().exists()
+    }
+
+    /// `None` if the last hook needed no timer.
     pub(crate) fn record(self) -> Result<Option<TimerRecord>, FileError> {
         let text = files::read(&self.0.paths.timer_record())?;
         Ok(text.map(|text| serde_json::from_str(&text).unwrap_or_default()))

@@ -199,6 +199,11 @@ impl Paths {
         self.charm_state().join("timer.json")
     }
 
+    /// The marker of a hook that is running or has failed.
+    pub fn unfinished_hook(&self) -> PathBuf {
+        self.charm_state().join("unfinished-hook")
+    }
+
     /// What the charm stores about this unit.
     pub fn charm_state(&self) -> PathBuf {
         self.root.join("var/lib/quorate-charm").join(&self.unit)

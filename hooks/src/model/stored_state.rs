@@ -83,12 +83,23 @@ pub struct Generation {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct RestartWait {
-    /// When another member last held the restart lock.
-    pub taken_at_s: Option<u64>,
-    /// Since when the cluster has been unable to store the lock.
-    pub failing_since_s: Option<u64>,
+    /// When the lock was last refused although there was a quorum. Another member may have restarted since.
+    pub refused_at_s: Option<u64>,
+    /// Since when the alarm NOSPACE has rejected the lock.
+    pub no_space_since_s: Option<u64>,
+    /// The current series of requests that found no quorum.
+    pub no_quorum: Option<FailedRequests>,
     /// Since when a fault of another voter has postponed the restart.
     pub postponed_since_s: Option<u64>,
+}
+
+/// When the first and the last of a series of requests failed, in Unix seconds.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FailedRequests {
+    /// The start of the first request.
+    pub first_s: u64,
+    /// The end of the last request.
+    pub last_s: u64,
 }
 
 /// The restart lock, and the lock of a trial.

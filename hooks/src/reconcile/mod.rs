@@ -56,35 +56,39 @@ pub fn reconcile(unit: &Unit) -> Result<(), Error> {
         }
         _ => {}
     }
-    let last = unit.timer().record()?;
-    if unit.is_run_by_timer && last.is_none() {
+    let timer = unit.timer();
+    let last = timer.record()?;
+    if unit.is_run_by_timer && (last.is_none() || timer.is_suspended()) {
         return Ok(());
     }
-    // Juju retries its own hook if that fails, but not an action.
-    if !unit.is_run_by_timer && unit.environment.action.is_none() {
-        unit.timer().delete_record()?;
+    let is_jujus_hook = !unit.is_run_by_timer && unit.environment.action.is_none();
+    if is_jujus_hook {
+        timer.suspend()?;
     }
-    let (deadline, has_touched_service) = rounds(unit)?;
+    let (deadline, has_new_generation) = rounds(unit)?;
     // After an event, changes are likely again soon.
     let is_event = unit.environment.hook != Hook::UpdateStatus || unit.environment.action.is_some();
     let watching_since_s = match last {
-        Some(last) if !is_event && !has_touched_service => last.watching_since_s,
+        Some(last) if !is_event && !has_new_generation => last.watching_since_s,
         _ => None,
     };
     if last.is_some() {
-        unit.tolerate(unit.timer().stop());
+        unit.tolerate(timer.stop());
+    }
+    if is_jujus_hook {
+        timer.resume()?;
     }
     set_timer(unit, deadline, watching_since_s)
 }
 
-/// Runs rounds until none can follow at once. Also returns true if the member was started or stopped.
+/// Runs rounds until none can follow at once. Also returns true if the member was started with other settings.
 fn rounds(unit: &Unit) -> Result<(Deadline, bool), Error> {
     let (mut secrets, mut grants) = (TlsSecrets::default(), GrantLog::default());
     let mut last = Round::default();
-    let mut has_touched_service = false;
+    let mut has_new_generation = false;
     for _ in 0..ROUNDS_MAX {
         last = round(unit, &mut secrets, &mut grants)?;
-        has_touched_service |= last.has_touched_service;
+        has_new_generation |= last.has_new_generation;
         if !last.can_continue {
             break;
         }
@@ -93,7 +97,7 @@ fn rounds(unit: &Unit) -> Result<(Deadline, bool), Error> {
     if last.can_continue {
         last.deadline.watch = Watch::Transition;
     }
-    Ok((last.deadline, has_touched_service))
+    Ok((last.deadline, has_new_generation))
 }
 
 /// Without a timer the unit still gets `update-status`, so a failure to start one does not fail the hook.
@@ -108,6 +112,8 @@ fn set_timer(unit: &Unit, deadline: Deadline, watching_since_s: Option<u64>) -> 
     // A timer's hook keeps the record, so that it can be repeated if Juju refuses its writes.
     if delay_s.is_some() || unit.is_run_by_timer {
         unit.timer().write_record(TimerRecord { watching_since_s })?;
+    } else {
+        unit.timer().delete_record()?;
     }
     if let Some(delay_s) = delay_s {
         unit.tolerate(unit.timer().start(delay_s));
@@ -134,7 +140,7 @@ pub fn decide(facts: &Facts) -> Plan {
 struct Round {
     tls: TlsOutcome,
     deadline: Deadline,
-    has_touched_service: bool,
+    has_new_generation: bool,
     /// True if the state of TLS or authentication has advanced, so that another round can run at once: a Juju leader gets
     /// no hook for its own changes.
     can_continue: bool,
@@ -196,8 +202,17 @@ fn round(unit: &Unit, secrets: &mut TlsSecrets, grants: &mut GrantLog) -> Result
     publish(unit, &facts, &plan, &outcome, &tls, &shown)?;
     let has_tls_advanced = is_settled && tls.is_changed;
     let can_continue = outcome.settings.is_some() && (has_tls_advanced || auth.is_changed);
-    let deadline = next_deadline(&facts, &outcome, &tls, shown.0);
-    Ok(Round { tls, deadline, has_touched_service: outcome.service.is_some(), can_continue })
+    let mut deadline = next_deadline(&facts, &outcome, &tls, shown.0);
+    // Only requests in quick succession can show that the restart lock lacks a quorum for long enough.
+    if outcome.pending.is_some() && stored.restart_wait.no_quorum.is_some() {
+        deadline.due_s = Some(facts.now_s);
+    }
+    Ok(Round {
+        tls,
+        deadline,
+        has_new_generation: stored.running != facts.stored.running,
+        can_continue,
+    })
 }
 
 fn next_deadline(facts: &Facts, outcome: &Outcome, tls: &TlsOutcome, status: Status) -> Deadline {

@@ -8,7 +8,7 @@ use juju::{Hook, Level, Scope, Status};
 use super::decide::{self, ShutdownVerdict};
 use super::execute::Executor;
 use crate::machine::unit::Unit;
-use crate::model::agent::AgentStatus;
+use crate::model::agent::{AgentStatus, State};
 use crate::model::error::{AgentError, CommandError, Error};
 use crate::model::facts::{Facts, ServiceState};
 use crate::model::plan::Outcome;
@@ -63,7 +63,18 @@ impl Executor<'_> {
 
     /// Tries once, in a hook that more hooks follow. Joining members catch up while those run.
     fn leave_or_return(&mut self, why: Leaving) -> Result<Outcome, Error> {
-        match self.try_to_leave(Duration::ZERO) {
+        let agent = self.facts.agent.as_ref();
+        let problem = self.obstacle(agent);
+        let is_unready = agent.is_some_and(|agent| {
+            matches!(agent.state, State::Member | State::Leaving) && !agent.is_ready
+        });
+        // The agent would keep such a request for a minute, in each of the hooks.
+        let verdict = if problem.is_some() || is_unready {
+            LeaveVerdict::Retry
+        } else {
+            self.try_to_leave(Duration::ZERO)
+        };
+        match verdict {
             LeaveVerdict::Stop(reason) => {
                 self.unit.log(Level::Info, &reason);
                 self.stay_stopped(why)
@@ -74,7 +85,7 @@ impl Executor<'_> {
             }
             LeaveVerdict::Retry => {
                 let outcome = self.as_found().waiting_for(MemberText::Leaving);
-                Ok(Outcome { problem: self.obstacle(self.facts.agent.as_ref()), ..outcome })
+                Ok(Outcome { problem, ..outcome })
             }
         }
     }

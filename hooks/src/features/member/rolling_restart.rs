@@ -22,7 +22,8 @@ impl Executor<'_> {
     ) -> Result<Outcome, Error> {
         // The other members would reject this one at its new address. The issuer sees the CSR only after this hook.
         if self.facts.security.lacks_peer_address {
-            return Ok(outcome.waiting_for(TlsText::AwaitingAnyCertificate));
+            let line = TlsText::AwaitingAnyCertificate.to_string();
+            return Ok(outcome.hindered_by((Status::Waiting, line)));
         }
         match restart::request_lock(self.unit, &mut self.stored.restart_wait)? {
             RestartLock::NotNeeded => {
