@@ -15,7 +15,7 @@
 //! - [`ModelStatus`], [`Entry`], [`Outcome`]: observable state
 //!
 //! It follows the published behaviour of Juju 2.9, 3.6 and 4.0. Where Juju guarantees no order, the seed decides. Known
-//! differences: retries are immediate and bounded, a dead leader's lease expires immediately, and a machine's wildcard
+//! differences: retries are immediate and bounded, a dead leader's lease expires at once by default, and a machine's wildcard
 //! address (`0.0.0.0`) is its own loopback address.
 
 mod busy;

@@ -56,6 +56,8 @@ pub struct Options {
     /// Whether update-status runs every second while [`Model::settle`] waits. The awaited condition may then hold only
     /// because of those hooks. If false, update-status runs only when [`Model::pass`] advances the clock.
     pub has_fast_update_status: bool,
+    /// How long a leader whose machine is down keeps its lease, on the model's clock. In Juju, up to a minute.
+    pub dead_leader_lease: Duration,
     /// Attempts of a failing hook before the unit waits for [`Model::resolve`].
     pub retries_max: u32,
     /// A hook that runs longer is killed and counts as failed.
@@ -77,6 +79,7 @@ impl Default for Options {
             is_parallel: false,
             update_status_every: UPDATE_STATUS_EVERY,
             has_fast_update_status: true,
+            dead_leader_lease: Duration::ZERO,
             retries_max: RETRIES_MAX,
             hook_limit: HOOK_LIMIT,
             programs: None,
@@ -146,6 +149,7 @@ impl Model {
             juju: options.juju,
             random: Random::new(options.seed),
             clock: Clock::new(options.seed, options.update_status_every),
+            dead_leader_lease: options.dead_leader_lease,
             timers: Timers::new(options.simulation.is_some()),
             model_uuid: format!("00000000-0000-4000-8000-{:012x}", options.seed & 0xffff_ffff_ffff),
             remote_apps: Default::default(),

@@ -41,6 +41,8 @@ pub(crate) struct State {
     pub juju: Version,
     pub random: Random,
     pub clock: Clock,
+    /// How long a leader whose machine is down keeps its lease.
+    pub dead_leader_lease: Duration,
     pub timers: Timers,
     pub model_uuid: String,
     /// Applications in a second model, which consume offers of this one.
@@ -91,6 +93,8 @@ pub(crate) struct App {
     pub resources: BTreeMap<String, PathBuf>,
     pub next_unit: u32,
     pub leader: Option<String>,
+    /// When the lease of a leader whose machine is down ends.
+    pub lease_ends_at: Option<Duration>,
     pub status: Option<Status>,
     pub workload_version: String,
     pub leader_settings: Bag,

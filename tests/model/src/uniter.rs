@@ -521,16 +521,21 @@ fn elect(state: &mut State, app: &str) {
         return;
     }
     let can_lead = |unit: &String| state.machine_of(unit).is_some_and(|machine| machine.is_up);
-    if state.apps[app].leader.as_ref().is_some_and(can_lead) {
+    let able: Vec<String> = state.units_of(app).into_iter().filter(can_lead).collect();
+    let State { apps, units, random, clock, dead_leader_lease, .. } = state;
+    let Some(app) = apps.get_mut(app) else { return };
+    if app.leader.as_ref().is_some_and(|leader| able.contains(leader)) {
+        app.lease_ends_at = None;
         return;
     }
-    let able: Vec<String> = state.units_of(app).into_iter().filter(can_lead).collect();
-    let alive: Vec<String> =
-        able.iter().filter(|unit| state.units[*unit].life == Lifecycle::Alive).cloned().collect();
-    let next = state.random.pick(if alive.is_empty() { &able } else { &alive }).cloned();
-    if let Some(app) = state.apps.get_mut(app) {
-        app.leader = next;
+    if app.leader.as_ref().is_some_and(|leader| units.contains_key(leader)) {
+        let lease_ends_at = *app.lease_ends_at.get_or_insert(clock.now() + *dead_leader_lease);
+        if clock.now() < lease_ends_at {
+            return;
+        }
     }
+    // A unit that is being removed can win too.
+    (app.leader, app.lease_ends_at) = (random.pick(&able).cloned(), None);
 }
 
 fn end_relations(state: &mut State) {

@@ -102,6 +102,7 @@ impl Model {
             resources: BTreeMap::new(),
             next_unit: 0,
             leader: None,
+            lease_ends_at: None,
             status: None,
             workload_version: String::new(),
             leader_settings: Bag::new(),

@@ -29,6 +29,7 @@ pub fn add_simulated(suite: &mut Suite<'_>) {
         member_keeps_its_address_until_its_certificate_names_the_new_one,
         no_hook_waits_for_the_restart_lock,
         timer_does_not_run_beside_a_failed_hook,
+        dead_juju_leader_is_reported_when_its_lease_ends,
         juju_leader_that_cannot_leave_says_so_until_it_can,
         other_unit_that_cannot_leave_says_so_until_it_can,
         healthy_units_run_no_hook_by_themselves
@@ -60,6 +61,7 @@ fn deployed(juju: Version, count: u32, config: &[(&str, &str)]) -> Etcd {
         is_parallel: true,
         update_status_every: HOUR,
         has_fast_update_status: false,
+        dead_leader_lease: Duration::from_secs(60),
         ..Options::default()
     };
     let etcd = Etcd::deployed_as(options, count, config, &[]);
@@ -295,6 +297,20 @@ fn cannot_leave_stays_visible(etcd: &Etcd, leaving: &str) {
     assert_within(time_until(etcd, "the unit has left", || etcd.units().len() == 1), 30);
     etcd.settle("the last unit is healthy", |etcd| etcd.what_is_wrong().is_none());
     History::default().extend(etcd).unwrap();
+}
+
+fn dead_juju_leader_is_reported_when_its_lease_ends(juju: Version) {
+    let etcd = healthy(juju, 3, &[]);
+    etcd.model.drain().unwrap();
+    let dead = etcd.juju_leader();
+    etcd.model.kill_machine(&dead).unwrap();
+    let took = time_until(&etcd, "the application names the unit", || {
+        etcd.model.status().apps[APP].status.message.contains(&format!("{dead} is unreachable"))
+    });
+    assert!((60..70).contains(&took.as_secs()), "{took:?}");
+    etcd.model.start_machine(&dead).unwrap();
+    assert_within(time_until(&etcd, "it is back", || etcd.what_is_wrong().is_none()), 20);
+    History::default().extend(&etcd).unwrap();
 }
 
 fn healthy_units_run_no_hook_by_themselves(juju: Version) {
