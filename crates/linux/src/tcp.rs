@@ -9,14 +9,14 @@ pub const KEEPALIVE_IDLE: Duration = Duration::from_secs(15);
 /// Time between keepalive probes that get no response.
 pub const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(5);
 
-/// Unanswered keepalive probes that fit into [`USER_TIMEOUT`]. Linux goes by that timeout, and ignores this count.
+/// Unanswered keepalive probes that fit into [`USER_TIMEOUT`]. On a socket with that timeout, Linux ignores this count.
 pub const KEEPALIVE_PROBES: u32 = 3;
 
 /// `TCP_USER_TIMEOUT`: the connection fails when data or probes stay unacknowledged for this long. Without it, Linux
 /// retransmits for about 15 minutes, and sends no keepalive probes meanwhile.
 ///
 /// Since Linux 5.11 it also closes the connection of a live peer whose receive window stays closed for this long. A slow
-/// link is not affected while acknowledgements arrive.
+/// reader reopens its window only after draining much of its buffer, so sockets that serve clients have no such timeout.
 pub const USER_TIMEOUT: Duration = Duration::from_secs(30);
 
 const _: () = assert!(

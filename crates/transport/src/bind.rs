@@ -6,7 +6,7 @@ use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use rustix::net::sockopt::set_ipv6_v6only;
 use tokio::net::{TcpListener, TcpSocket};
 
-use crate::tcp::detect_dead_peer;
+use crate::tcp::keep_alive;
 
 /// Connections that the kernel queues until they are accepted.
 const BACKLOG: u32 = 1024;
@@ -56,7 +56,7 @@ fn listen(address: SocketAddr, reuse_port: bool, v6_only: bool) -> io::Result<Tc
     }
     socket.set_reuseaddr(true)?;
     socket.set_reuseport(reuse_port)?;
-    detect_dead_peer(&socket)?;
+    keep_alive(&socket)?;
     socket.bind(address)?;
     socket.listen(BACKLOG)
 }

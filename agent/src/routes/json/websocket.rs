@@ -176,7 +176,7 @@ impl Stream {
     }
 }
 
-/// Forwards the client's messages until it closes or stops responding. The socket stays open when the call
+/// Forwards the client's messages until the connection closes. The socket stays open when the call
 /// accepts no more requests, because it may still respond.
 async fn read(mut reader: Reader<Io>, messages: mpsc::Sender<Bytes>) {
     while let Some(message) = reader.next().await {

@@ -76,6 +76,10 @@ async fn connect_one(local: Option<IpAddr>, remote: SocketAddr) -> io::Result<So
 /// If the connection is already closed.
 pub(super) fn prepare(socket: &Socket) -> io::Result<Option<IpAddr>> {
     socket.set_nodelay()?;
+    if let Socket::Tcp(stream) = socket {
+        // An accepted connection inherits only keepalive from its listener.
+        detect_dead_peer(stream)?;
+    }
     Ok(socket.peer_address()?.map(|address| address.ip()))
 }
 

@@ -22,7 +22,7 @@ use std::time::Duration;
 use tokio::io::copy_bidirectional;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinSet;
-use transport::tcp::detect_dead_peer;
+use transport::tcp::keep_alive;
 
 use crate::model::failure::Failure;
 use crate::output::{complain, warn};
@@ -41,7 +41,7 @@ pub async fn run(address: SocketAddr, target: Target) -> Result<(), Failure> {
     let member = Rc::new(Member::open(target).await?);
     let listener = TcpListener::bind(address)
         .await
-        .and_then(|listener| detect_dead_peer(&listener).map(|()| listener));
+        .and_then(|listener| keep_alive(&listener).map(|()| listener));
     let listener =
         listener.map_err(|error| Failure::Other(format!("cannot listen on {address}: {error}")))?;
     complain(&format!("listening on {address}"))?;
