@@ -13,7 +13,7 @@ use api::etcdserverpb::{
     MemberAddRequest, MemberPromoteRequest, MemberRemoveRequest, MemberUpdateRequest,
 };
 use bytes::Bytes;
-use futures::future::{BoxFuture, join_all};
+use futures::future::BoxFuture;
 use openraft::ChangeMembers;
 use openraft::errors::{ClientWriteError, RaftError};
 use prost::Message;
@@ -21,23 +21,20 @@ use tokio::time::Instant;
 
 use super::Controller;
 use super::admission::Liveness;
+use super::disk_checks::DiskCheck;
 use super::pinning::UnrecordedIncarnations;
 use super::quorum::is_majority_alive;
 use crate::model::codec::Wire;
-use crate::model::condition::Condition;
 use crate::model::ids::joining_member_id;
 use crate::model::participation::Action;
 use crate::model::types::{Peer, StoredMembership, TypeConfig};
-use crate::peer::{CHECK_DISKS, LinkError, Method, REACHES, REPORT};
+use crate::peer::{LinkError, Method, REACHES, REPORT};
 
 /// How often the leader checks whether a member that awaits promotion has caught up.
 pub(crate) const PROMOTION_PAUSE: Duration = Duration::from_millis(100);
 
 /// Polling interval while waiting for heartbeat responses.
-const CONTACT_POLL_INTERVAL: Duration = Duration::from_millis(20);
-
-/// What a request to check a voter's disks may take besides the check itself.
-const DISK_CHECK_ROUND_TRIP: Duration = Duration::from_millis(250);
+pub(super) const CONTACT_POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// A joining member is promoted once it is at most this many entries behind the leader.
 const CAUGHT_UP_ENTRIES: u64 = 1_000;
@@ -254,15 +251,17 @@ impl Controller {
     }
 
     /// The remaining live voters must form a quorum of the remaining voters. Otherwise neither the removal nor
-    /// anything after it could be committed. An impaired voter does not count for the removal of a sound voter.
+    /// anything after it could be committed. Unless `member` is known to be faulty, only voters with sound disks count.
     pub(crate) async fn check_majority_without(&self, member: u64) -> Result<(), Error> {
         let membership = self.shared.membership();
         let others: Vec<u64> = membership.voter_ids().filter(|id| *id != member).collect();
         let is_voter = membership.voter_ids().any(|id| id == member);
-        let impaired = if is_voter { self.impaired_voters().await } else { Vec::new() };
+        let checks = if is_voter { self.check_voters_disks().await } else { BTreeMap::new() };
         // The quorum does not depend on an impaired voter any more than before if a faulty voter is removed.
-        let is_faulty = impaired.contains(&member) || self.liveness_of(member) == Liveness::Silent;
-        let is_sound = |id: u64| is_faulty || !impaired.contains(&id);
+        let is_faulty = checks.get(&member) == Some(&DiskCheck::Impaired)
+            || self.liveness_of(member) == Liveness::Silent;
+        let is_sound =
+            |id: u64| !is_voter || is_faulty || checks.get(&id) == Some(&DiskCheck::Sound);
         let began: BTreeMap<_, _> =
             others.iter().map(|id| (*id, self.shared.progress_of(*id))).collect();
         // A member whose disk hangs still responds.
@@ -280,39 +279,6 @@ impl Controller {
             others.is_empty() || others.iter().filter(counts).count() > others.len() / 2
         };
         if self.hear_until(is_enough).await { Ok(()) } else { Err(Error::Unhealthy) }
-    }
-
-    /// The voters that are impaired after a new entry has made all of them write to their disks. So is one that
-    /// sheds its clients, or that is alive and does not report in time.
-    async fn impaired_voters(&self) -> Vec<u64> {
-        // The entry need not commit: a removal can be what restores the quorum.
-        let _ = self.shared.commit_empty_entry(self.shared.election_timeout).await;
-        let limit = self.shared.disk_check_max() + DISK_CHECK_ROUND_TRIP;
-        let membership = self.shared.membership();
-        let checks = membership.voter_ids().map(async |id| {
-            let began = Instant::now();
-            let checking =
-                tokio::time::timeout(limit, self.shared.call(id, CHECK_DISKS, Bytes::new(), limit));
-            let outcome = tokio::select! {
-                biased;
-                () = self.turns_silent(id) => return None,
-                outcome = checking => outcome,
-            };
-            let Ok(Ok(mut response)) = outcome else {
-                // An earlier release responds with an error at once.
-                let has_timed_out = began.elapsed() >= limit;
-                return has_timed_out.then_some(id);
-            };
-            Condition::parse(&mut response).ok()?.is_impaired().then_some(id)
-        });
-        join_all(checks).await.into_iter().flatten().collect()
-    }
-
-    /// Returns once `member` counts as silent. The caller bounds the wait.
-    async fn turns_silent(&self, member: u64) {
-        while self.liveness_of(member) != Liveness::Silent {
-            tokio::time::sleep(CONTACT_POLL_INTERVAL).await;
-        }
     }
 
     /// Whether enough members respond to a heartbeat from now on, within an election timeout. Earlier responses do

@@ -16,6 +16,7 @@ mod admission;
 mod copy_tests;
 #[cfg(test)]
 mod crash_tests;
+mod disk_checks;
 mod drive;
 mod first_sync;
 mod hold;

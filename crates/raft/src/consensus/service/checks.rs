@@ -1,7 +1,7 @@
 //! The checks that write, because nothing else shows that a write would succeed.
 //!
 //! Anyone who reaches a port can ask for a health check, so all callers share at most one entry and one database sync
-//! in each [`RESULT_KEPT`]. Only the check before a removal has a sync of its own.
+//! in each [`RESULT_KEPT`]. Only the check before a removal always asks for a sync.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,9 +9,8 @@ use std::time::Duration;
 use api::Error;
 use api::etcdserverpb::AlarmRequest;
 use parking_lot::Mutex;
-use storage::FlushDone;
 use store::{Command, Op};
-use tokio::sync::{Notify, oneshot, watch};
+use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 use transport::shedding::Shedding;
 
@@ -40,6 +39,8 @@ pub(super) struct Checks {
     committed: watch::Sender<Option<(Instant, Result<(), Error>)>>,
     /// When a check last asked the database to sync.
     synced_at: Mutex<Option<Instant>>,
+    /// Signals each successful database sync that any check has asked for.
+    synced: watch::Sender<()>,
 }
 
 /// Commits an entry whenever callers of [`Shared::check_commit`] wait. A task of its own, so that a caller that
@@ -142,10 +143,11 @@ impl Shared {
     /// The condition for a leader that is about to remove a voter. Takes at most [`Self::disk_check_max`].
     pub(crate) async fn check_before_removal(&self) -> Condition {
         let deadline = Instant::now() + self.disk_check_max();
-        let (done, synced) = oneshot::channel();
-        // Only one sync: two in a row would outlast the deadline on a disk that is merely slow.
+        // The first sync that completes is enough, even a health check's that is ahead in the queue: two in a row
+        // would outlast the deadline on a disk that is merely slow.
+        let mut synced = self.service.checks.synced.subscribe();
         let begin_sync = || {
-            self.sync_database(Box::new(move |outcome| drop(done.send(outcome))));
+            self.sync_database();
             true
         };
         let mut condition = self.wait_for_disks(begin_sync).await;
@@ -153,7 +155,7 @@ impl Shared {
             return condition;
         }
         // Any completed write counts as progress, even a commit to the page cache of a disk whose syncs hang.
-        let has_synced = matches!(timeout_at(deadline, synced).await, Ok(Ok(Ok(_))));
+        let has_synced = matches!(timeout_at(deadline, synced.changed()).await, Ok(Ok(())));
         // A slow member stops lagging once it has shed its clients, but it is no spare until it serves them again.
         let is_shedding = *self.service.shedding.borrow() != Shedding::Off;
         if is_shedding || !has_synced {
@@ -174,14 +176,19 @@ impl Shared {
             return false;
         }
         *synced_at = Some(Instant::now());
-        // A database that fails stops the member by itself.
-        self.sync_database(Box::new(drop));
+        self.sync_database();
         true
     }
 
     /// Makes the database commit and sync now. A commit alone may only reach the page cache.
-    fn sync_database(&self, done: FlushDone) {
-        self.local.machine.backend.flush(done);
+    fn sync_database(&self) {
+        let synced = self.service.checks.synced.clone();
+        self.local.machine.backend.flush(Box::new(move |outcome| {
+            // A database that fails stops the member by itself.
+            if outcome.is_ok() {
+                synced.send_replace(());
+            }
+        }));
         self.write_progress.submitted.notify_one();
     }
 }

@@ -1,6 +1,7 @@
 //! Real members in one process, whose writer threads are held as a hanging disk would hold them.
 
 use std::sync::mpsc;
+use std::time::Duration;
 
 use api::Error;
 use transport::shedding::Shedding;
@@ -106,6 +107,47 @@ async fn only_the_sick_voter_is_removed_beside_a_disk_that_hangs_unnoticed() {
         remove(leading, sick.member_id()).await;
         put(leading, "k", "v").await;
     }
+}
+
+/// Regression: a lost connection was taken for the error of a release that has no disk check.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn lost_connection_does_not_hide_a_hung_database_from_a_removal() {
+    let members = serving_cluster().await;
+    let [leading, sick, sound] = [0, 1, 2].map(|at| &members[at].node);
+    let _hang = hang_database(sick);
+    let link = leading.shared().pool.requests(sick.member_id().0);
+    let lose_connections = async {
+        let mut ticks = tokio::time::interval(Duration::from_millis(50));
+        loop {
+            // No connection has received data since a time in the future.
+            link.give_up_if_silent(ticks.tick().await + Duration::from_secs(3600)).await;
+        }
+    };
+    let removal = tokio::select! {
+        removal = answered(async || leading.member_remove(sound.member_id()).await) => removal,
+        () = lose_connections => unreachable!("the loop has no end"),
+    };
+    assert_eq!(removal, Err(Error::Unhealthy));
+}
+
+/// Regression: a voter with fsyncs of 2 s counted as impaired if a health check had just asked for one.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn check_before_a_removal_accepts_the_sync_of_a_health_check() {
+    let members = serving_cluster().await;
+    let voter = &members[1].node;
+    let earlier_write = hang_database(voter);
+    // The futures are first polled in this order.
+    let (_, hang, condition, ()) = futures::future::join4(
+        voter.shared().check_disks(),
+        async { hang_database(voter) },
+        voter.shared().check_before_removal(),
+        async { drop(earlier_write) },
+    )
+    .await;
+    assert!(!condition.is_impaired());
+
+    drop(hang);
+    put(voter, "k", "v").await;
 }
 
 /// A commit that only reaches the page cache also ends on a disk whose syncs hang.
