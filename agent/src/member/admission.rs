@@ -90,25 +90,20 @@ mod tests {
     use super::*;
 
     /// Methods that a learner serves.
-    const LEARNER_METHODS: [Method; 7] = [
+    const LEARNER_METHODS: [Method; 8] = [
         Method::Range,
         Method::RangeStream,
         Method::Status,
         Method::Snapshot,
+        Method::Defragment,
         Method::Usage,
         Method::UsageV2,
         Method::Top,
     ];
 
     /// Other methods that are served from local state.
-    const LOCAL_METHODS: [Method; 6] = [
-        Method::Watch,
-        Method::MemberList,
-        Method::Alarm,
-        Method::Hash,
-        Method::HashKv,
-        Method::Defragment,
-    ];
+    const LOCAL_METHODS: [Method; 5] =
+        [Method::Watch, Method::MemberList, Method::Alarm, Method::Hash, Method::HashKv];
 
     /// Methods that need consensus.
     const CONSENSUS_METHODS: [Method; 9] = [
@@ -148,7 +143,7 @@ mod tests {
     }
 
     #[test]
-    fn learner_serves_the_same_methods_as_in_etcd_and_voter_serves_all() {
+    fn learner_serves_the_methods_of_etcd_and_defragment_and_voter_serves_all() {
         each(VotingStatus::Learner, &Err(Error::NotSupportedForLearner));
         let refused = Err(Error::NotSupportedForLearner);
         assert!(

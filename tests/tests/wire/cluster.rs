@@ -144,6 +144,9 @@ pub async fn learners_are_limited_and_promoted_when_ready(server: Server) {
     );
     let status = learner.status(pb::Empty {}).await.unwrap();
     assert!(status.is_learner, "{status:?}");
+    if server.kind != quorate_tests::Kind::Etcd {
+        learner.defragment(pb::Empty {}).await.unwrap();
+    }
     let promoted = eventually("the learner is promoted", async || {
         client.member_promote(pb::MemberIdRequest { id }).await.ok()
     })
