@@ -10,11 +10,19 @@ use tokio::time::timeout;
 use crate::HandshakeError;
 use crate::facts::subject;
 use crate::provider::rustls_error;
+use crate::trust::Untrusted;
 use crate::verifier::words;
 
 tokio::task_local! {
     /// The subject of the certificate that this handshake rejected. rustls errors do not include it.
     static REFUSED: Cell<Option<String>>;
+}
+
+impl HandshakeError {
+    /// Whether this side rejected the peer's certificate because it, or one of its issuers, has expired.
+    pub fn is_expired(&self) -> bool {
+        matches!(self, Self::Certificate { why, .. } if *why == Untrusted::Expired.to_string())
+    }
 }
 
 /// Records a rejected certificate's subject for the handshake's error.

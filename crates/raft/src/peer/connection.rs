@@ -107,6 +107,8 @@ pub(crate) struct Connection {
     pub(crate) answers_echo: bool,
     /// See [`OpenedConnection::is_called_back`].
     pub(crate) is_called_back: bool,
+    /// Several links use this connection, because an expired certificate prevents new ones.
+    pub(super) is_shared: AtomicBool,
 }
 
 /// What a connection and the tasks that serve it share.
@@ -163,7 +165,8 @@ impl Connection {
         let is_called_back = opened.is_called_back;
         path.is_used(InUse { state: Arc::downgrade(&state), tasks: tasks.clone(), is_called_back });
         let (number, answers_echo) = (opened.number, opened.answers_echo);
-        Self { queue, state, tasks, number, answers_echo, is_called_back }
+        let is_shared = AtomicBool::new(false);
+        Self { queue, state, tasks, number, answers_echo, is_called_back, is_shared }
     }
 
     /// Closes the socket and discards the frames that are still queued.

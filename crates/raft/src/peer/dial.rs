@@ -23,6 +23,11 @@ const WARNINGS_MAX: usize = 64;
 /// How long a connection to the platform's address may take before DNS is tried too. Well below the connect timeout.
 const PLATFORM_HEAD_START: Duration = Duration::from_millis(100);
 
+/// The cause of a failed dial if the peer's certificate has expired.
+#[derive(Debug, thiserror::Error)]
+#[error(transparent)]
+struct PeerCertificateExpired(tls::HandshakeError);
+
 /// Opens connections. Cheap to clone.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Dialer {
@@ -68,22 +73,30 @@ impl Dialer {
         if !address.is_tls {
             return Ok(Stream::Plain(stream));
         }
+        let refused = io::ErrorKind::ConnectionRefused;
         let opened = match &self.tls {
-            Some(tls) => {
-                tls.connect(address.host(), stream).await.map_err(|error| error.to_string())
-            }
-            None => Err("this member has no --peer-cert-file and --peer-key-file".to_owned()),
+            Some(tls) => tls.connect(address.host(), stream).await.map_err(|error| {
+                if error.is_expired() {
+                    return io::Error::new(refused, PeerCertificateExpired(error));
+                }
+                io::Error::new(refused, error)
+            }),
+            None => Err(io::Error::new(
+                refused,
+                "this member has no --peer-cert-file and --peer-key-file",
+            )),
         };
-        match opened {
-            Ok(stream) => {
-                self.complaints.lock().remove(address);
-                Ok(stream.into())
-            }
-            Err(reason) => {
-                self.warn_once(address, &reason);
-                Err(io::Error::new(io::ErrorKind::ConnectionRefused, reason))
-            }
-        }
+        let stream = opened.inspect_err(|error| self.warn_once(address, &error.to_string()))?;
+        self.complaints.lock().remove(address);
+        Ok(stream.into())
+    }
+
+    /// Whether an expired certificate, the peer's or this member's, explains why a connection could not be opened. The
+    /// error does not show the second case: in TLS 1.3 the peer's rejection follows the handshake, and may be a reset.
+    pub(super) fn is_due_to_expiry(&self, error: &io::Error) -> bool {
+        let own_expiry = self.tls.as_ref().and_then(|tls| tls.expiry().leaf);
+        own_expiry.is_some_and(|not_after| not_after < host::unix_time_s().cast_signed())
+            || error.get_ref().is_some_and(|cause| cause.is::<PeerCertificateExpired>())
     }
 
     fn platform_address(&self, address: &PeerAddress) -> Option<SocketAddr> {

@@ -2,6 +2,7 @@
 
 use std::io;
 use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use bytes::{BufMut, Bytes, BytesMut};
@@ -29,7 +30,7 @@ const RETRY_AFTER: Duration = Duration::from_millis(50);
 const PROBE_INTERVAL: Duration = Duration::from_secs(5);
 
 /// A connection to a peer for one kind of traffic. Each kind has its own, so that bulk traffic never delays a
-/// heartbeat.
+/// heartbeat. While an expired certificate prevents new connections, links share the one that carries echoes.
 pub(crate) struct Link {
     opener: Opener,
     notices: Notices,
@@ -98,7 +99,13 @@ impl Link {
     /// dead. All connections to the peer are then abandoned, because they share its route. On a CPU-starved machine
     /// both responses are late, and nothing is abandoned.
     pub(crate) async fn echo(&self, patience: Duration) -> Option<Bytes> {
-        let connection = self.connection().await.ok()?;
+        let mut connection = self.connection().await.ok()?;
+        if connection.is_shared.load(Relaxed)
+            && let Ok(opened) = self.opener.dial().await
+        {
+            connection = self.stop_sharing(&connection, opened).await;
+        }
+        self.opener.path().set_fallback(&connection);
         if !connection.answers_echo {
             // Release 0.1 has no echo, so an open connection is the only evidence.
             return Some(Bytes::new());
@@ -131,6 +138,16 @@ impl Link {
         let asked = connection.send(Kind::Echo, Bytes::new()).await;
         *self.slot.lock().await = Slot { connection: Some(connection), ..Slot::default() };
         asked.is_ok().then(Bytes::new)
+    }
+
+    /// Replaces the shared connection once certificates are valid again. The other links reconnect as after any lost
+    /// connection: moving one while its requests are in flight would reorder them.
+    async fn stop_sharing(&self, shared: &Connection, opened: OpenedConnection) -> Arc<Connection> {
+        let mut slot = self.slot.lock().await;
+        self.opener.path().give_up_one(shared);
+        let connection = self.start(opened);
+        *slot = Slot { connection: Some(connection.clone()), ..Slot::default() };
+        connection
     }
 
     /// The peer's applied index. `None` if the peer cannot be reached, or runs release 0.1. The caller bounds the wait.
@@ -220,6 +237,7 @@ impl Link {
 
     /// Waits for the reply to one of several large requests, on a link that carries no proposals. Without a reply the
     /// connection is closed: on a slow network, the next attempt would time out behind the requests still queued.
+    /// A shared connection stays open, because it cannot be replaced.
     pub(super) async fn bulk_reply(
         &self,
         receiver: oneshot::Receiver<Result<Bytes, LinkError>>,
@@ -230,6 +248,7 @@ impl Link {
         if matches!(outcome, Err(LinkError::Unknown(_)))
             && let Ok(slot) = self.slot.try_lock()
             && let Some(connection) = &slot.connection
+            && !connection.is_shared.load(Relaxed)
         {
             connection.abort();
         }
@@ -277,9 +296,9 @@ impl Link {
         slot.opening.take_if(|(since, _)| since.elapsed() > OPENING_KEPT);
         let begin = || (Instant::now(), self.opener.clone().open().boxed());
         let (_, opening) = slot.opening.get_or_insert_with(begin);
-        match opening.await {
-            Ok(opened) => {
-                let connection = self.start(opened);
+        let opened = opening.await.map(|opened| self.start(opened));
+        match opened.or_else(|error| self.share_fallback(error)) {
+            Ok(connection) => {
                 if let Some(lost) = slot.lost.take() {
                     let over = connection.clone();
                     host::task::spawn(async move { over.recall(&lost).await });
@@ -293,6 +312,12 @@ impl Link {
                 Err(LinkError::NotSent(error))
             }
         }
+    }
+
+    fn share_fallback(&self, error: io::Error) -> io::Result<Arc<Connection>> {
+        let connection = self.opener.fallback_after(&error).ok_or(error)?;
+        connection.is_shared.store(true, Relaxed);
+        Ok(connection)
     }
 
     fn start(&self, opened: OpenedConnection) -> Arc<Connection> {

@@ -5,10 +5,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::FutureExt;
-use futures::future::select_ok;
+use futures::future::{Either, select};
 use host::task::blocking;
 use tokio::io::AsyncWriteExt;
 
+use super::connection::Connection;
 use super::frame::{self, Frame, Kind, PREFACE};
 use super::message::{HandshakeRejection, Hello};
 use super::path::Path;
@@ -73,8 +74,18 @@ impl Opener {
             tokio::time::sleep(HEAD_START).await;
             self.path.call().await
         };
-        let (opened, _) = select_ok([dialled.boxed(), called_back.boxed()]).await?;
-        Ok(opened)
+        match select(dialled.boxed(), called_back.boxed()).await {
+            Either::Left((Ok(opened), _)) | Either::Right((Ok(opened), _)) => Ok(opened),
+            // A new leader must send heartbeats sooner than a call-back times out.
+            Either::Left((Err(error), _)) if self.fallback_after(&error).is_some() => Err(error),
+            Either::Left((Err(_), other)) | Either::Right((Err(_), other)) => other.await,
+        }
+    }
+
+    /// The open connection to use instead of one that could not be opened, if a certificate has expired. Any other
+    /// failure has no fallback: a peer with a revoked certificate must not gain from an older connection.
+    pub(super) fn fallback_after(&self, error: &io::Error) -> Option<Arc<Connection>> {
+        if self.local.dialer.is_due_to_expiry(error) { self.path.fallback() } else { None }
     }
 
     /// Dials a connection for this member's requests. Each attempt has its own number, because the peer may still

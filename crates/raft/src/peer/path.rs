@@ -8,8 +8,8 @@
 
 use std::collections::HashMap;
 use std::io;
-use std::sync::Weak;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -32,6 +32,9 @@ const LINGER: Duration = Duration::from_secs(10);
 pub(crate) struct Path {
     /// The connections that this member uses, whoever opened them.
     in_use: Mutex<Vec<InUse>>,
+    /// The connection that carries this member's echoes, which is open whoever leads. Other links share it while an
+    /// expired certificate prevents new connections.
+    fallback: Mutex<Weak<Connection>>,
     /// The reply channel of the connection on which the peer last sent an echo. Call-back requests are sent on it.
     way_back: watch::Sender<Option<mpsc::Sender<Frame>>>,
     /// The waiters for requested call-backs, by connection number.
@@ -57,6 +60,7 @@ impl Default for Path {
     fn default() -> Self {
         Self {
             in_use: Mutex::default(),
+            fallback: Mutex::default(),
             way_back: watch::Sender::new(None),
             awaited: Mutex::default(),
             numbered: AtomicU64::new(rand::rng().random()),
@@ -79,6 +83,16 @@ impl Path {
         in_use.push(connection);
     }
 
+    /// Records the connection that carries this member's echoes.
+    pub(super) fn set_fallback(&self, connection: &Arc<Connection>) {
+        *self.fallback.lock() = Arc::downgrade(connection);
+    }
+
+    /// The connection of [`Self::set_fallback`], while it is open.
+    pub(super) fn fallback(&self) -> Option<Arc<Connection>> {
+        self.fallback.lock().upgrade().filter(|connection| !connection.is_closed())
+    }
+
     /// Whether any open connection is a call-back (if `called_back`) or was dialled directly (if not).
     pub(crate) fn uses(&self, called_back: bool) -> bool {
         let is_open = |known: &InUse| known.state.upgrade().is_some_and(|state| state.is_open());
@@ -97,6 +111,13 @@ impl Path {
         let is_alive =
             |known: &InUse| known.state.upgrade().is_some_and(|state| state.has_heard_since(then));
         self.give_up_those(|known| known.is_called_back == called_back && !is_alive(known));
+    }
+
+    /// Abandons `connection` alone.
+    pub(super) fn give_up_one(&self, connection: &Connection) {
+        self.give_up_those(|known| {
+            known.state.upgrade().is_some_and(|state| connection.has_state(&state))
+        });
     }
 
     /// Abandons `connection` unless it has received data since `then`.

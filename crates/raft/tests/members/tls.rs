@@ -3,7 +3,8 @@
 use std::path::PathBuf;
 
 use crate::common::{
-    Member, Plan, answered, config, get, listeners, publish, put, settled, start_with, until,
+    Member, Plan, answered, config, get, leader, listeners, publish, put, settled, start_with,
+    until,
 };
 use quorate_raft::{Config, PeerListener};
 use tempfile::TempDir;
@@ -15,6 +16,7 @@ use tokio::net::{TcpListener, TcpStream};
 /// A directory with certificates from one CA.
 struct Issued {
     directory: TempDir,
+    authority: Authority,
 }
 
 impl Issued {
@@ -23,19 +25,23 @@ impl Issued {
         let directory = tempfile::tempdir().expect("a temporary directory");
         let now = 1_790_000_000.max(now());
         let authority = Authority::new("test", Validity::days(now, 30)).expect("a CA");
+        let issued = Self { directory, authority };
+        issued.issue(names, Validity::days(now, 30));
+        issued
+    }
+
+    /// Writes the files, with a new certificate.
+    fn issue(&self, names: &[&str], validity: Validity) {
         let sans = names.iter().map(|name| (*name).to_owned()).collect();
-        let (common_name, usage, validity) = ("m".to_owned(), Usage::Both, Validity::days(now, 30));
-        let pair = authority
-            .issue(&Request { common_name, sans, usage, validity })
-            .expect("a certificate");
+        let request = Request { common_name: "m".to_owned(), sans, usage: Usage::Both, validity };
+        let pair = self.authority.issue(&request).expect("a certificate");
         for (name, text) in [
-            ("ca.pem", authority.cert_pem()),
+            ("ca.pem", self.authority.cert_pem()),
             ("cert.pem", &pair.cert_pem),
             ("key.pem", &pair.key_pem),
         ] {
-            std::fs::write(directory.path().join(name), text).expect("writable");
+            std::fs::write(self.file(name), text).expect("writable");
         }
-        Self { directory }
     }
 
     fn file(&self, name: &str) -> PathBuf {
@@ -136,6 +142,75 @@ async fn tls_cluster_bootstraps_and_admits_a_new_member() {
     }
 }
 
+/// Regression: a new leader needed new connections, so the first election after the expiry ended all writes.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn open_connections_carry_a_change_of_leader_after_certificates_expire() {
+    for expired_count in [3, 1] {
+        let issued = Issued::new(&["127.0.0.1"]);
+        let (members, ends) = connected_cluster(&issued).await;
+        let reload = |validity| {
+            issued.issue(&["127.0.0.1"], validity);
+            for (server, client) in &ends[..expired_count] {
+                server.reload().expect("good files");
+                client.reload().expect("good files");
+            }
+        };
+        reload(Validity { not_before: now() - 20, not_after: now() - 10 });
+        let address = members[0].url.trim_start_matches("https://");
+        let stream = TcpStream::connect(address).await.expect("listening");
+        let handshake = issued.client().connect("127.0.0.1", stream).await;
+        assert!(handshake.is_err_and(|error| error.is_expired()));
+        for next in [1, 2, 0] {
+            let target = members[next].node.member_id();
+            let transfer = async || members[leader(&members).await].node.move_leader(target).await;
+            answered(transfer).await.expect("the target is up to date");
+            write_through_each(&members).await;
+        }
+
+        let opened = || -> u64 {
+            let peers = members[0].node.peer_stats();
+            peers.iter().map(|peer| peer.connections + peer.disconnections).sum()
+        };
+        let opened_before = opened();
+        reload(Validity::days(now(), 30));
+        until("the shared connections are replaced", || opened() > opened_before).await;
+        write_through_each(&members).await;
+        for member in &members {
+            member.node.shutdown().await;
+        }
+    }
+}
+
+/// Three members that have all exchanged echoes, and the TLS server and client of each.
+async fn connected_cluster(issued: &Issued) -> (Vec<Member>, Vec<(Server, Client)>) {
+    let (plan, sockets) = secure_plan(3).await;
+    let (mut members, mut ends) = (Vec::new(), Vec::new());
+    for (listener, url) in sockets {
+        let (server, client) = (issued.server(), issued.client());
+        let directory = tempfile::tempdir().expect("a temporary directory");
+        let mut config = config(&plan, directory.path(), listener, &url);
+        config.peer_listeners[0].door = AcceptPolicy::tls(server.clone(), false);
+        config.peer_tls = Some(client.clone());
+        members.push(start_with(config, directory, url).await);
+        ends.push((server, client));
+    }
+    write_through_each(&members).await;
+    for member in &members {
+        let ids = members.iter().map(|peer| peer.node.member_id());
+        for peer in ids.filter(|id| *id != member.node.member_id()) {
+            until("an echo", || member.node.peer_condition(peer).is_some()).await;
+        }
+    }
+    (members, ends)
+}
+
+async fn write_through_each(members: &[Member]) {
+    for member in members {
+        put(&member.node, "k", &member.url).await;
+        assert_eq!(get(&member.node, "k").await.as_ref(), Some(&member.url));
+    }
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn member_with_another_ca_is_rejected() {
     let (issued, foreign) = (Issued::new(&["127.0.0.1"]), Issued::new(&["127.0.0.1"]));
@@ -157,7 +232,7 @@ async fn member_with_another_ca_is_rejected() {
 async fn certificate_for_another_address_is_rejected() {
     let (issued, moved) = (Issued::new(&["127.0.0.1"]), Issued::new(&["10.9.8.7"]));
     // Both use the same CA, so only the address is wrong.
-    let lone = Issued { directory: tempfile::tempdir().expect("a directory") };
+    let lone = Issued::new(&[]);
     for (name, from) in [("cert.pem", &issued), ("key.pem", &issued), ("ca.pem", &moved)] {
         std::fs::copy(from.file(name), lone.file(name)).expect("copied");
     }
