@@ -45,8 +45,8 @@
 
 - name: any_two_voters_confirm_a_read
   file: crates/raft/src/consensus/read_quorum.rs
-  original: confirmed > voters.len() / 2
-  replacement: (ORIGINAL || MUTANT && confirmed >= 2)
+  original: voters.is_quorum(|id| self.confirmed.contains(*id))
+  replacement: (ORIGINAL || MUTANT && self.membership.voter_ids().filter(|id| self.confirmed.contains(id)).count() >= 2)
 
 - name: vote_for_another_leader_confirms_a_read
   file: crates/raft/src/consensus/read_quorum.rs
@@ -94,8 +94,8 @@
 
 - name: removal_needs_one_live_voter_less
   file: crates/raft/src/membership/quorum.rs
-  original: alive > voters / 2
-  replacement: alive + usize::from(MUTANT) > voters / 2
+  original: alive >= quorum_size(voters)
+  replacement: alive + usize::from(MUTANT) >= quorum_size(voters)
 
 - name: store_is_not_told_of_a_new_term
   file: crates/raft/src/state_machine/apply.rs

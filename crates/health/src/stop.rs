@@ -1,6 +1,7 @@
 //! Whether a voter may stop now. A learner always may.
 
 use crate::Impairment;
+use crate::voter_set::quorum_size;
 
 /// What a voter contributes to the quorum.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -44,7 +45,7 @@ impl VoterState {
 /// it, or nobody could repair a cluster whose disks are all full.
 pub fn may_stop<M: Clone>(own: VoterState, others: &[(M, VoterState)]) -> StopVerdict<M> {
     let voters = others.len() + 1;
-    let quorum = voters / 2 + 1;
+    let quorum = quorum_size(voters);
     let serving = others.iter().filter(|(_, state)| *state == VoterState::Serving).count();
     let acknowledging = others.iter().filter(|(_, state)| state.acknowledges()).count();
 

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use health::quorum_size;
 use raft::MemberInfo;
 use store::{HashKv, MemberId};
 
@@ -32,7 +33,8 @@ pub fn compare_hashes(voters: &[MemberId], hashes: &BTreeMap<MemberId, HashKv>) 
     if holders.len() <= 1 {
         return HashComparison::Same;
     }
-    let Some((&right, _)) = holders.iter().find(|(_, count)| **count > voters.len() / 2) else {
+    let Some((&right, _)) = holders.iter().find(|(_, count)| **count >= quorum_size(voters.len()))
+    else {
         return HashComparison::NoMajority;
     };
     let differs = hashes.iter().filter(|(_, digest)| digest.hash != right).map(|(id, _)| *id);

@@ -1,6 +1,6 @@
 //! Decides from one member's observations whether its cluster can commit.
 
-use health::{Impairment, Quorum, VoterState};
+use health::{Impairment, Quorum, VoterSet, VoterState};
 
 /// The outcome of committing an empty entry through the observing member.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -23,9 +23,8 @@ pub(super) struct VoterView {
 
 /// `own` is the observing member, and `voters` includes it if it votes.
 pub(super) fn quorum(commit: CommitCheck, own: VoterView, voters: &[VoterView]) -> Quorum {
-    let is_quorum = |counts: fn(&VoterView) -> bool| {
-        voters.iter().filter(|voter| counts(voter)).count() > voters.len() / 2
-    };
+    let voter_set = VoterSet::new(voters.iter().copied());
+    let is_quorum = |counts: fn(&VoterView) -> bool| voter_set.is_quorum(counts);
     if commit == CommitCheck::Passed {
         return Quorum::Available;
     }

@@ -9,6 +9,7 @@ use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use health::VoterSet;
 use host::task::SpawnBoxed;
 use openraft::async_runtime::watch::WatchReceiver;
 use storage::Incarnation;
@@ -137,8 +138,8 @@ impl Shared {
                 || self.local.unanswered(**id).is_some_and(|it| it < 2 * self.election_timeout)
         };
         let membership = self.membership();
-        let mut sets = membership.get_joint_config().iter();
-        sets.any(|voters| voters.iter().filter(answers).count() <= voters.len() / 2)
+        let voters = VoterSet::joint(membership.get_joint_config());
+        !voters.is_quorum(answers)
     }
 
     /// On the leader, raises the marks to the indexes that the members have acknowledged.

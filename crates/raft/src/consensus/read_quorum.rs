@@ -10,6 +10,7 @@ use api::Error;
 use bytes::Bytes;
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
+use health::VoterSet;
 use openraft::{RaftState, ServerState};
 
 use crate::consensus::Shared;
@@ -53,10 +54,8 @@ impl ReadQuorum {
     }
 
     fn is_reached(&self) -> bool {
-        self.membership.get_joint_config().iter().all(|voters| {
-            let confirmed = voters.iter().filter(|id| self.confirmed.contains(id)).count();
-            confirmed > voters.len() / 2
-        })
+        let voters = VoterSet::joint(self.membership.get_joint_config());
+        voters.is_quorum(|id| self.confirmed.contains(*id))
     }
 }
 

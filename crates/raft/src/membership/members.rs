@@ -14,6 +14,7 @@ use api::etcdserverpb::{
 };
 use bytes::Bytes;
 use futures::future::BoxFuture;
+use health::{VoterSet, quorum_size};
 use openraft::ChangeMembers;
 use openraft::errors::{ClientWriteError, RaftError};
 use prost::Message;
@@ -239,7 +240,7 @@ impl Controller {
     async fn check_majority_with_one_more(&self, members: &[MemberInfo]) -> Result<(), Error> {
         let voters = members.iter().filter(|member| member.is_to_vote).map(|member| member.id.0);
         let voters: Vec<u64> = voters.collect();
-        let majority = voters.len().div_ceil(2) + 1;
+        let majority = quorum_size(voters.len() + 1);
         let is_enough = |answers: &dyn Fn(u64) -> bool| {
             voters.iter().filter(|id| answers(**id)).count() >= majority
         };
@@ -276,7 +277,7 @@ impl Controller {
                     && is_sound(**id)
                     && self.takes_part(**id, &membership)
             };
-            others.is_empty() || others.iter().filter(counts).count() > others.len() / 2
+            others.is_empty() || VoterSet::new(&others).is_quorum(counts)
         };
         if self.hear_until(is_enough).await { Ok(()) } else { Err(Error::Unhealthy) }
     }
@@ -384,7 +385,7 @@ fn check_started(members: &[MemberInfo], change: Change) -> Result<(), Error> {
         Change::Promote => (total, started) = (total + 1, started + 1),
         Change::Remove(_) => {}
     }
-    if started > total / 2 { Ok(()) } else { Err(Error::MemberNotEnoughStarted) }
+    if started >= quorum_size(total) { Ok(()) } else { Err(Error::MemberNotEnoughStarted) }
 }
 
 fn find(members: &[MemberInfo], id: u64) -> Result<&MemberInfo, Error> {

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures::future::join_all;
+use health::VoterSet;
 use tokio::time::timeout;
 
 use super::Controller;
@@ -33,7 +34,7 @@ impl Reachability {
     fn of(findings: &[Option<bool>]) -> Self {
         if findings.contains(&Some(true)) {
             Self::Reached
-        } else if findings.iter().flatten().count() > findings.len() / 2 {
+        } else if VoterSet::new(findings).is_quorum(|finding| finding.is_some()) {
             Self::Unreached
         } else {
             Self::Unconfirmed

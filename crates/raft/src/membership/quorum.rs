@@ -1,5 +1,7 @@
 //! Whether a member can be removed safely: pure functions of the voters and their liveness.
 
+use health::{VoterSet, quorum_size};
+
 use super::admission::Liveness;
 
 /// Why a removal would harm the cluster.
@@ -29,7 +31,7 @@ pub(crate) fn check_removal(voters: &[(u64, Liveness)], target: u64) -> Result<(
         return Ok(());
     }
     let voters = left.len();
-    if alive > voters / 2 {
+    if alive >= quorum_size(voters) {
         return Ok(());
     }
     Err(RemovalRisk::QuorumLoss { alive, voters })
@@ -37,8 +39,7 @@ pub(crate) fn check_removal(voters: &[(u64, Liveness)], target: u64) -> Result<(
 
 /// Whether the live voters form a quorum.
 pub(crate) fn is_majority_alive(voters: &[(u64, Liveness)]) -> bool {
-    let alive = voters.iter().filter(|(_, liveness)| *liveness == Liveness::Alive).count();
-    alive > voters.len() / 2
+    VoterSet::new(voters).is_quorum(|(_, liveness)| *liveness == Liveness::Alive)
 }
 
 /// Whether a member can be removed safely right now.

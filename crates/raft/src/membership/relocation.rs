@@ -6,6 +6,8 @@
 
 use std::collections::BTreeSet;
 
+use health::quorum_size;
+
 /// What is found at the address that the membership lists for the member. A later variant outweighs an earlier
 /// one when the member has several URLs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -135,7 +137,7 @@ fn is_confirmed(facts: &MoveFacts) -> bool {
     awaited_voters(facts).iter().all(|voters| {
         let others = || voters.iter().filter(|id| **id != facts.member);
         let confirmed = others().filter(|id| facts.is_apart(**id)).count();
-        confirmed > voters.len() / 2 || confirmed == others().count()
+        confirmed >= quorum_size(voters.len()) || confirmed == others().count()
     })
 }
 

@@ -6,6 +6,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use health::VoterSet;
+
 use super::admission::{ClusterView, Liveness, MemberView};
 use super::probe::Reachability;
 use super::quorum::check_removal;
@@ -128,9 +130,9 @@ fn removal_of(now: &ClusterView, member: &MemberView, cause: RemovalCause) -> Re
 
 /// A corrupt member is rebuilt only if a majority of the voters is alive and not corrupt.
 fn is_to_rebuild(now: &ClusterView, member: &MemberView) -> bool {
-    let sound =
-        voters(now).filter(|other| !other.is_corrupt && other.liveness == Liveness::Alive).count();
-    member.is_corrupt && may_vacate(now) && sound > voters(now).count() / 2
+    let has_sound_quorum = VoterSet::new(voters(now))
+        .is_quorum(|other| !other.is_corrupt && other.liveness == Liveness::Alive);
+    member.is_corrupt && may_vacate(now) && has_sound_quorum
 }
 
 fn is_gone(now: &ClusterView, member: &MemberView) -> bool {

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use futures::future::join_all;
+use health::quorum_size;
 use json_types::recovery::{MemberLog, PlanVerdict, RecoveryPlan, SurvivorState};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
@@ -173,7 +174,7 @@ fn possible_quorum<'a>(members: &'a [MemberLog], seen: &[Member]) -> Option<Vec<
             unseen.push(listed);
         }
     }
-    if unseen.len() > voters / 2 { Some(unseen) } else { None }
+    if unseen.len() >= quorum_size(voters) { Some(unseen) } else { None }
 }
 
 /// Refuses if an unseen voter shows a sign of life. Otherwise only the operator can know.

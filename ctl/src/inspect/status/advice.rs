@@ -4,7 +4,9 @@ use api::etcdserverpb::AlarmType;
 use client::details::MIGRATION_ADVICE;
 use client::printable::escape;
 use client::usage;
-use health::{ClusterSize, Facts, Finding, Impairment, Progress, Quorum, QuotaUsage, Validity};
+use health::{
+    ClusterSize, Facts, Finding, Impairment, Progress, Quorum, QuotaUsage, Validity, quorum_size,
+};
 use json_types::phrases::OPERATOR_NEEDED;
 
 use super::liveness::Liveness;
@@ -78,7 +80,8 @@ fn quorum(cluster: &ClusterStatus) -> Quorum {
     if reported::are_writes_stalled(cluster) {
         return Quorum::Stalled;
     }
-    if running_voters(cluster) <= voters(cluster).count() / 2 && !cluster.has_hidden_quorum {
+    if running_voters(cluster) < quorum_size(voters(cluster).count()) && !cluster.has_hidden_quorum
+    {
         return Quorum::Lost;
     }
     if cluster.leader().is_some() { Quorum::Available } else { Quorum::Leaderless }

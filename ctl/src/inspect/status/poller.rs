@@ -13,6 +13,7 @@ use client::details::{BackupReport, Details, DetailsRequest, FindingsRequest, Re
 use client::member_version;
 use client::usage::{DEPTH_DEFAULT, LIMIT_DEFAULT, UsageRequest, UsageResponse, UsageV2Request};
 use futures::future::{join, join_all};
+use health::VoterSet;
 use prost::Message;
 
 use crate::etcdctl::alarm;
@@ -141,8 +142,7 @@ impl<'a> StatusPoller<'a> {
 
     async fn has_hidden_quorum(&self, members: &[MemberStatus]) -> bool {
         let voters = members.iter().filter(|seen| !seen.member.is_learner);
-        let responding = voters.clone().filter(|seen| seen.answer().is_some()).count();
-        if responding > voters.count() / 2 {
+        if VoterSet::new(voters).is_quorum(|seen| seen.answer().is_some()) {
             return false;
         }
         join_all(members.iter().map(|seen| self.reaches_quorum(seen))).await.contains(&true)

@@ -4,6 +4,8 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
+use health::VoterSet;
+
 use super::probe::SeedResponse;
 use crate::model::controller_config::Platform;
 use crate::model::marker::ProcessIdentity;
@@ -172,9 +174,7 @@ impl LeaderlessMember {
                 PeerData::MayBeAhead => return LossVerdict::Stay,
             }
         }
-        let is_lost =
-            |voters: &BTreeSet<u64>| voters.intersection(&holders).count() <= voters.len() / 2;
-        if !self.voters.iter().any(is_lost) {
+        if VoterSet::joint(&self.voters).is_quorum(|id| holders.contains(*id)) {
             return LossVerdict::Stay;
         }
         let mut presences = answers.iter().filter_map(|answer| answer.presence.as_ref());

@@ -1,6 +1,7 @@
 //! Keeps the clients away from a cluster that was begun from old data, until a majority of its desired size votes.
 //! Before that, the loss of a minority of the disks would lose acknowledged writes.
 
+use health::quorum_size;
 use host::task::blocking;
 use storage::BootRecord;
 
@@ -22,7 +23,7 @@ impl Controller {
         let mut long_wait = LongWait::new(&self.config);
         loop {
             let size = self.config.platform.borrow().admitted_size();
-            let needed = size.map_or(recorded, |size| recorded.min(size / 2 + 1));
+            let needed = size.map_or(recorded, |size| recorded.min(quorum_size(size)));
             if local.machine.membership.read().stored.voter_ids().count() >= needed {
                 break;
             }

@@ -1,5 +1,6 @@
 //! `--quorum-loss-policy auto`: the member performs the equivalent of `quorate recover` by itself.
 
+use health::quorum_size;
 use host::task::blocking;
 use storage::DataDir;
 
@@ -139,7 +140,7 @@ impl JoinProcedure<'_> {
         self.wait(format!("recovering cluster {:x}", found.cluster));
         survivor.reserved_revision = Some(revision);
         let size = self.config.controller_config.platform.borrow().admitted_size().unwrap_or(size);
-        survivor.quarantine = Some(size / 2 + 1);
+        survivor.quarantine = Some(quorum_size(size));
         let recovered = survivor
             .recover(self.config.store.clone(), REVISIONS_SKIPPED, host::unix_time_s())
             .await?;

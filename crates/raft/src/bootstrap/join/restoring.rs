@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use health::quorum_size;
 use host::task::{blocking, spawn_blocking};
 use rand::RngExt;
 use storage::{Backend, DataDir, StoredState};
@@ -87,7 +88,7 @@ impl JoinProcedure<'_> {
             superseded: marker.superseded.iter().map(|id| id.0).collect(),
             peer_urls: self.initial_spelling().await,
             revision,
-            voters_needed: size.unwrap_or(marker.members.len()) / 2 + 1,
+            voters_needed: quorum_size(size.unwrap_or(marker.members.len())),
         };
         new_cluster.install(self.config, directory, &restored).await?;
         fail_point("recovery:replaced");

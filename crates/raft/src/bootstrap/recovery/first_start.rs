@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use futures::future::join_all;
+use health::quorum_size;
 use host::task::blocking;
 use storage::{Backend, BootRecord, DataDir};
 
@@ -29,7 +30,7 @@ pub(crate) async fn check_parent(config: &Config) -> Result<(), StartError> {
     let running: BTreeSet<_> = found.filter_map(|peer| Some(peer.responder?.member)).collect();
     // The record has one URL for each member except this one.
     let parent_size = parent.peer_urls.len() + 1;
-    if running.len() > parent_size / 2 {
+    if running.len() >= quorum_size(parent_size) {
         return Err(StartError::OriginalClusterRunning { running: running.len() });
     }
     if let Some(witness) = config.boot().and_then(|boot| boot.witness.as_deref()) {
@@ -74,7 +75,7 @@ pub(crate) fn quarantine_minority(
 ) -> Result<(), StartError> {
     let admitted_size = config.controller_config.platform.borrow().admitted_size();
     let size = if config.boot().is_some() { admitted_size.unwrap_or(0) } else { 0 };
-    let needed = size / 2 + 1;
+    let needed = quorum_size(size);
     let has_served = members.iter().any(|member| !member.client_urls.is_empty());
     if members.len() < needed
         && !has_served

@@ -5,6 +5,7 @@
 use std::collections::BTreeSet;
 
 use futures::future::join_all;
+use health::quorum_size;
 use storage::{Identity, Log, LogPosition, LogState};
 
 use super::rebuild::wait;
@@ -70,5 +71,5 @@ async fn others_form_quorum(config: &Config, identity: &Identity, members: &[Mem
             running.extend(found.responder.map(|responder| responder.member));
         }
     }
-    running.len() > members.len() / 2
+    running.len() >= quorum_size(members.len())
 }

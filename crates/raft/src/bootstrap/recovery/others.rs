@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use futures::future::join_all;
+use health::VoterSet;
 use tokio::time::timeout;
 
 use super::Survivor;
@@ -134,12 +135,8 @@ fn judge(membership: &StoredMembership, own: u64, others: &[SurveyedMember]) -> 
     }
     let running = others.iter().filter(|other| other.says == PeerStatus::Runs);
     let mut running: BTreeSet<u64> = running.map(|other| other.member.id.0).collect();
-    // A joint configuration needs a majority of both the old and the new voters.
-    let is_majority = |running: &BTreeSet<u64>| {
-        let decides =
-            |voters: &BTreeSet<u64>| voters.intersection(running).count() > voters.len() / 2;
-        membership.get_joint_config().iter().all(decides)
-    };
+    let voters = VoterSet::joint(membership.get_joint_config());
+    let is_majority = |running: &BTreeSet<u64>| voters.is_quorum(|id| running.contains(*id));
     if is_majority(&running) {
         return QuorumAssessment::HasQuorum { with_this: false };
     }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use health::VoterSet;
 use sha1::Digest;
 use storage::LogPosition;
 use store::MemberId;
@@ -95,9 +96,9 @@ impl RecoveryPlan {
         }
         let voting: BTreeSet<u64> =
             having(|condition| matches!(condition, Running(_) | Starting)).map(|id| id.0).collect();
-        let is_quorum = |set: &BTreeSet<u64>| set.intersection(&voting).count() > set.len() / 2;
+        let has_quorum = VoterSet::joint(&self.voters).is_quorum(|id| voting.contains(*id));
         let has_leader = self.members.iter().any(|(_, condition)| *condition == HasQuorum);
-        if has_leader || self.voters.iter().all(is_quorum) {
+        if has_leader || has_quorum {
             return RecoveryVerdict::QuorumAvailable;
         }
         if let Some(member) =

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use health::quorum_size;
 use store::MemberId;
 
 use super::{BootInputs, ClusterRecord, JoinAction, JoinInputs};
@@ -201,7 +202,7 @@ fn propose(now: &JoinInputs<'_>, boot: &BootInputs, is_durable: bool) -> JoinAct
         return JoinAction::Wait("several initial members have copies of the same data directory; empty those directories".to_owned());
     }
     let all = boot.initial_members.len();
-    let is_quorum_ready = ready.len() > all / 2;
+    let is_quorum_ready = ready.len() >= quorum_size(all);
     let are_all_ready = ready.len() == all;
     if is_quorum_ready && (is_durable || are_all_ready) {
         return JoinAction::Propose(ready);

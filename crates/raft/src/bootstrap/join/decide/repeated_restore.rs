@@ -7,6 +7,8 @@
 use std::iter::successors;
 use std::slice::from_ref;
 
+use health::quorum_size;
+
 use super::{JoinAction, JoinInputs};
 use crate::bootstrap::join::loss::absentee;
 use crate::bootstrap::join::probe::SeedResponse;
@@ -38,7 +40,7 @@ pub(super) fn decide(now: &JoinInputs<'_>, cluster: u64) -> Option<JoinAction> {
         absentee(from_ref(*member), &replaced, &Platform::default()).is_none()
     };
     let (count, all) = (marker.members.iter().filter(is_replaced).count(), marker.members.len());
-    if count > all / 2 {
+    if count >= quorum_size(all) {
         return Some(JoinAction::ChangeCluster(next));
     }
     Some(JoinAction::Wait(format!(

@@ -6,6 +6,7 @@
 
 use std::collections::BTreeSet;
 
+use health::quorum_size;
 use thiserror::Error;
 
 use super::empty_directory::await_silent_pods;
@@ -248,7 +249,7 @@ fn check_agreement(
     let listed = boot.initial_members.len();
     let listed = if is_list_whole { listed } else { listed.max(size) };
     let is_witness_volatile = boot.memory == ClusterRecord::Absent { is_durable: false };
-    let needed = if is_witness_volatile { listed } else { listed / 2 + 1 };
+    let needed = if is_witness_volatile { listed } else { quorum_size(listed) };
     let names: BTreeSet<String> = now.present().into_iter().map(|process| process.name).collect();
     let responding = names.len();
     if responding < needed {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use health::quorum_size;
 use storage::KnownCluster;
 use store::MemberId;
 
@@ -262,7 +263,7 @@ fn majority_responds(now: &JoinInputs<'_>, peer: &SeedResponse) -> bool {
             responding.insert(answer.member());
         }
     }
-    !peer.found.members.is_empty() && responding.len() > peer.found.members.len() / 2
+    !peer.found.members.is_empty() && responding.len() >= quorum_size(peer.found.members.len())
 }
 
 fn expects_this_member(now: &JoinInputs<'_>, boot: &BootInputs, peer: &SeedResponse) -> bool {
