@@ -202,7 +202,7 @@ fn quorum_elsewhere(plan: &RecoveryPlan, goal: Option<&Goal>) -> QuorumElsewhere
     let unreachable = voters().filter(|one| one.state == SurvivorState::Unreachable);
     let units: Vec<String> =
         unreachable.map(|member| unit_text(&member.name, &member.id)).filter(stays).collect();
-    let quorum = voters().count() / 2 + 1;
+    let quorum = health::quorum_size(voters().count());
     if units.len() < quorum {
         return QuorumElsewhere::Impossible;
     }

@@ -2,7 +2,9 @@
 
 use std::fmt;
 
-use health::{Finding, FindingKind, Impairment, Quorum, StopVerdict, Verdict, VoterState};
+use health::{
+    Finding, FindingKind, Impairment, Quorum, StopVerdict, Verdict, VoterState, quorum_size,
+};
 use juju::UnitName;
 
 use super::agent::{AgentStatus, Member, unit_text};
@@ -182,7 +184,9 @@ pub fn judge(agent: &AgentStatus, units: Option<&UnitView>) -> (Verdict, Vec<Rea
     for finding in &findings {
         match finding {
             Finding::NoQuorum(missed) => reasons.push(match split(missed) {
-                (removed, _) if !removed.is_empty() && voters - removed.len() <= voters / 2 => {
+                (removed, _)
+                    if !removed.is_empty() && voters - removed.len() < quorum_size(voters) =>
+                {
                     Reason::QuorumLost(removed)
                 }
                 (_, silent) => Reason::NoQuorum(silent),
@@ -291,7 +295,7 @@ pub fn voters(agent: &AgentStatus) -> impl Iterator<Item = &Member> {
 pub fn reaches_no_quorum(agent: &AgentStatus) -> bool {
     let unreachable = voters(agent).filter(|voter| voter.is_alive == Some(false)).count();
     let all = voters(agent).count();
-    !agent.is_ready && unreachable > 0 && all - unreachable <= all / 2
+    !agent.is_ready && unreachable > 0 && all - unreachable < quorum_size(all)
 }
 
 /// The entry of the member that sent the status.
