@@ -177,7 +177,17 @@ mod tests {
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
     async fn each_address_is_dialled_with_a_new_number() {
         let (_, members) = cluster(1, 100_000, 100_000).await;
-        let (local, peer) = (members[0].node.shared().local.clone(), 7);
+        // The running member's own end forgets the hint for a non-member whenever its role changes.
+        let (running, peer) = (&members[0].node.shared().local, 7);
+        let local = Arc::new(LocalMember::new(
+            running.cluster,
+            running.member,
+            running.incarnation,
+            running.machine.clone(),
+            running.data_dir.clone(),
+            running.hooks.clone(),
+            running.dialer.clone(),
+        ));
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
         let url = format!("http://{}", listener.local_addr().expect("it is bound"));
         local.hint(peer, &[url.clone(), url]);
