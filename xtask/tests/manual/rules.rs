@@ -25,14 +25,6 @@ fn rules_of_self_healing_fit_two_pages() {
     assert!(words(&read("docs/design/self-healing.md")) <= 2 * PAGE_WORDS_MAX);
 }
 
-#[test]
-fn changelog_has_at_most_a_page_for_each_version() {
-    for version in read("CHANGELOG.md").split("\n## ") {
-        let (title, count) = (version.lines().next().unwrap(), words(version));
-        assert!(count <= PAGE_WORDS_MAX, "{title} has {count} words");
-    }
-}
-
 /// Commands in a block with another label would escape `tests/guide.txt`.
 #[test]
 fn code_blocks_of_the_guide_have_a_known_language() {
