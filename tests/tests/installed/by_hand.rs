@@ -17,7 +17,7 @@ pub fn add(suite: &mut Suite) {
 async fn guide_for_one_host_runs_as_printed() {
     let (mut guide, lab) = (Recipes::of("one host"), Lab::start(&HOSTS[..2]).await);
     let on_host = |script: &str| lab.run_on(HOSTS[0], script);
-    lab.run(&guide.take("Build or download"));
+    lab.run(&guide.take("Build a release"));
     lab.run("scp target/release-archive/*.deb 10.0.0.1:");
     assert_has(&on_host(&guide.take("Install the package")), &["Nothing to do"]);
     on_host("quoratectl put app/greeting hello");
