@@ -98,13 +98,13 @@ variable "storage_directives" {
 }
 
 variable "units" {
-  description = "Number of units. Three survive the loss of one."
+  description = "Number of units. Three survive the loss of one. Lowering it destroys the storage of arbitrary units."
   type        = number
   default     = 1
   nullable    = false
 
   validation {
-    condition     = var.units >= 0 && floor(var.units) == var.units
-    error_message = "Variable units must be a whole number, such as 3."
+    condition     = var.units >= 1 && floor(var.units) == var.units
+    error_message = "Variable units must be a whole number of at least 1, such as 3. Removing all units destroys the data."
   }
 }
