@@ -113,7 +113,8 @@ const OBJECT: Spec = Spec { dataset: Dataset::Objects, disk: DISK_OBJECTS, ..RAN
 const LIST_500: Case = Case::Range { keys: 500, serializable: false };
 const MIXED: Case = Case::Mixed { watchers: 10 };
 
-const SPECS: [Spec; 25] = [
+/// The cases that are rounds of load.
+pub const SPECS: [Spec; 25] = [
     Spec { name: "put-1", label: "put 1 conn 1 client", p50: Some(Bar::new(1.0, 0.8)), ..ONE },
     Spec { name: "put-100", label: "put 10 conns 100 clients", throughput: THROUGHPUT, ..BASE },
     Spec {

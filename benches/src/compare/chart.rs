@@ -2,35 +2,47 @@
 
 use anyhow::{Context as _, Result};
 
+use crate::compare::cases::SPECS;
 use crate::compare::outcome::Outcome;
 use crate::compare::server::ServerKind;
 use crate::compare::table::cell;
 
 /// Lengths in pixels.
-const WIDTH: usize = 720;
+const WIDTH: usize = 640;
 const HEAD_HEIGHT: usize = 46;
 const ROW_HEIGHT: usize = 33;
 const BAR_PITCH: usize = 14;
-const BARS_LEFT: usize = 280;
+const BARS_LEFT: usize = 200;
 const BAR_WIDTH_MAX: f64 = 300.0;
 
 const COLOURS: [&str; 2] = ["#1f6feb", "#9aa4af"];
 
-/// Draws the load cases of the last cluster size, beside the etcd of the last column.
+/// The cases that are drawn, each with a title for readers who do not know the benchmark.
+const CASES: [(&str, &str); 4] = [
+    ("get-100", "Reading small values"),
+    ("put-100", "Writing small values"),
+    ("objects-mixed", "A Kubernetes-like workload"),
+    ("put-1m", "Writing 1 MiB values"),
+];
+
+/// Draws [`CASES`] for the last cluster size, beside the etcd of the last column.
 ///
 /// # Errors
-/// When the run lacks Quorate, an etcd or a load case.
+/// When the run lacks Quorate, an etcd or one of those cases.
 pub fn svg(outcome: &Outcome) -> Result<String> {
     let members = outcome.cases.last().context("--chart needs a load case")?.members;
     let etcd = outcome.servers.iter().rfind(|(kind, _)| kind.is_etcd());
     let (etcd, version) = etcd.context("--chart needs an etcd in --servers")?;
     let etcd_name = version.replace(" Version:", "");
     let (mut rows, mut height) = (String::new(), HEAD_HEIGHT);
-    for case in outcome.cases.iter().filter(|case| case.members == members) {
+    for (name, title) in CASES {
+        let mut cases = outcome.cases.iter().filter(|case| case.members == members);
+        let case = cases.find(|case| Some(case.label) == label(name));
+        let case = case.with_context(|| format!("--chart needs {name} in --cases"))?;
         let rates = case.medians(|turn| turn.report.ops_per_s);
         let ours = *rates.get(&ServerKind::Ours).context("--chart needs ours in --servers")?;
         let names = if rows.is_empty() { ["Quorate", etcd_name.as_str()] } else { ["", ""] };
-        rows += &row(height, case.label, [ours, rates[etcd]], names);
+        rows += &row(height, title, [ours, rates[etcd]], names);
         height += ROW_HEIGHT;
     }
     let (round_trip_ms, cores, setup) =
@@ -43,6 +55,10 @@ pub fn svg(outcome: &Outcome) -> Result<String> {
 {rows}</svg>
 "#
     ))
+}
+
+fn label(name: &str) -> Option<&'static str> {
+    SPECS.iter().find(|spec| spec.name == name).map(|spec| spec.label)
 }
 
 fn row(top: usize, label: &str, rates: [f64; 2], names: [&str; 2]) -> String {
@@ -67,6 +83,13 @@ fn row(top: usize, label: &str, rates: [f64; 2], names: [&str; 2]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn every_drawn_case_exists() {
+        for (name, _) in CASES {
+            assert!(label(name).is_some(), "{name}");
+        }
+    }
 
     #[test]
     fn bars_are_scaled_to_the_faster_server() {

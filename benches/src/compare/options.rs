@@ -117,7 +117,7 @@ pub struct Options {
     /// Also write all results to this JSON file.
     #[arg(long)]
     pub json: Option<PathBuf>,
-    /// Also draw the throughput of the load cases into this SVG file.
+    /// Also draw the throughput of get-100, put-100, objects-mixed and put-1m into this SVG file.
     #[arg(long)]
     pub chart: Option<PathBuf>,
 }

@@ -33,15 +33,12 @@ pub fn add(suite: &mut Suite) {
 
 async fn guide_readme_runs_as_printed() {
     let lab = Lab::start(&[]).await;
-    let set_up = PrintedCommands::of("docs/guide/hosts.md").under("Set up a cluster");
     let mut output = String::new();
     for line in PrintedCommands::of("README.md").lines() {
         match line.as_str() {
             // The first runs this test, and has run the second. The charm's suite runs the `juju` commands.
             "cargo xtask test" | "cargo xtask charm" => {}
             line if line.starts_with("juju ") => {}
-            // `guide_for_three_hosts_runs_as_printed` runs the guide's commands.
-            line if set_up.contains(line) => {}
             // It keeps its terminal; the reader continues in another when the member is ready.
             "cargo run --release" => {
                 lab.run(&format!("{line} 2>member.log &"));

@@ -36,6 +36,19 @@ fn code_blocks_of_the_guide_have_a_known_language() {
     }
 }
 
+/// They are in no code block of the README, so only the tests of the guide run them.
+#[test]
+fn commands_in_the_readmes_table_are_those_of_the_guide() {
+    let readme = read("README.md");
+    let rows = Vec::from_iter(readme.lines().filter(|line| line.ends_with("` |")));
+    assert!(!rows.is_empty(), "the README has no table of commands");
+    for row in rows {
+        let page = row.split(['(', ')']).nth(1).unwrap();
+        let command = row.split('`').nth(1).unwrap();
+        assert!(read(page).contains(&format!("\n{command}")), "{page} lacks {command}");
+    }
+}
+
 /// Without the flag, Juju 4.0 prints only the last ten lines.
 #[test]
 fn juju_debug_log_is_replayed() {
