@@ -8,7 +8,7 @@ use quorate_tests::{
 };
 
 use crate::installed::guides::voters;
-use crate::installed::lab::{EARLIER_BINARY, Lab, missing_hosts};
+use crate::installed::lab::{EARLIER_BINARY, Lab, missing_hosts, missing_program};
 
 pub const HOSTS: [&str; 6] =
     ["10.0.0.1", "10.0.0.2", "10.0.0.3", "10.0.0.4", "10.0.0.5", "10.0.0.6"];
@@ -53,7 +53,10 @@ pub fn add(suite: &mut Suite) {
         suite.case(missing().or_else(missing_release)),
         hosts_of_the_newest_release_are_adopted_and_get_new_cas
     );
-    cases!(suite.case(missing()), hosts_are_protected_from_ordinary_mistakes);
+    cases!(
+        suite.case(missing().or_else(|| missing_program(&["git"]))),
+        hosts_are_protected_from_ordinary_mistakes
+    );
 }
 
 async fn hosts_grow_shrink_and_replace_without_a_failed_write() {
@@ -268,7 +271,10 @@ async fn hosts_are_protected_from_ordinary_mistakes() {
     lab.run("ssh root@10.0.0.3 'umount /var/lib/quorate && rm /usr/sbin/date'");
     lab.run("ssh root@10.0.0.1 systemctl stop etcd; ssh root@10.0.0.2 systemctl stop other");
     assert!(lab.run(&format!("{first_run} --dry-run")).contains("db3 (10.0.0.3): install"));
-    lab.run(&format!("test ! -e cluster.yaml -a ! -e tls; {first_run}"));
+    // Once the keys exist, the later runs in this checkout need no confirmation.
+    lab.run("git init; echo /tls >.gitignore");
+    assert!(lab.refuses(first_run, "confirm with --yes").contains("git ignores the CA keys"));
+    lab.run(&format!("test ! -e cluster.yaml -a ! -e tls; {first_run} --yes"));
     lab.refuses("quoratectl cluster up 10.0.0.1", "edit it");
     lab.run("add_application; start_writer");
 

@@ -12,7 +12,7 @@ use super::record::file_differences;
 use super::remote::admin::{ListedMember, MemberEntry};
 use super::state::Rotation;
 use super::survey::{Report, Survey};
-use super::{certificates, checks, file, generation, new_file, rotate_ca};
+use super::{certificates, checks, file, generation, ignored_keys, new_file, rotate_ca};
 use crate::deploy::tls::files::{self, PUBLIC, failed};
 use crate::deploy::tls::pki::Pki;
 use crate::model::failure::Failure;
@@ -72,7 +72,9 @@ async fn rebuild(deployment: &mut Deployment) -> Result<(), Failure> {
     let risk = format!(
         "the cluster on {hosts} gets new CAs, and no other copy of tls can manage it any more"
     );
-    deployment.confirm(&[risk]).await?;
+    let mut risks = vec![risk];
+    risks.extend(ignored_keys::risk(&deployment.directory).await);
+    deployment.confirm(&risks).await?;
 
     if deployment.origin == Origin::Hosts {
         // First, so that the operator can correct the path of the organisation's CA.

@@ -10,7 +10,7 @@
 //! | `file`, `state`, `settings`, `record` | the formats of the files on the workstation and on the hosts |
 //! | `remote` | one connection to each host, and the typed operations on it |
 //! | `deployment`, `new_file`, `generation` | the workstation's directory, and whether it is current |
-//! | `survey`, `situation`, `checks`, `store_owner`, `preflight` | observe and refuse |
+//! | `survey`, `situation`, `checks`, `store_owner`, `ignored_keys`, `preflight` | observe and refuse |
 //! | `plan`, `stop_rule` | decide, without I/O |
 //! | `steps`, `waits`, `certificates`, `abandoned`, `summary` | execute |
 //! | `up`, `status`, `restore`, `recover`, `rotate_ca`, `lost_keys`, `destroy` | the commands |
@@ -25,6 +25,7 @@ mod deployment;
 mod destroy;
 mod file;
 mod generation;
+mod ignored_keys;
 mod lost_keys;
 mod new_file;
 mod plan;

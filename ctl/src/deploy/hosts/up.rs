@@ -9,7 +9,9 @@ use super::file::NAME;
 use super::plan::{Phase, Plan, Step, plan};
 use super::steps::Executor;
 use super::survey::Survey;
-use super::{abandoned, certificates, generation, preflight, situation, store_owner, summary};
+use super::{
+    abandoned, certificates, generation, ignored_keys, preflight, situation, store_owner, summary,
+};
 use crate::model::failure::Failure;
 
 /// One round starts a cluster that is down, one changes it, and one repairs what happened meanwhile.
@@ -107,6 +109,7 @@ pub async fn checked_plan(
     }
     let mut plan = plan(&situation).map_err(|error| failure(error.to_string()))?;
     plan.risks.extend(preflight::downgrades(deployment, survey).await?);
+    plan.risks.extend(ignored_keys::risk(&deployment.directory).await);
     Ok(plan)
 }
 

@@ -21,7 +21,7 @@ use super::steps::Executor;
 use super::survey::{Report, Survey};
 use super::up::{self, Restart};
 use super::waits::{self, Goal};
-use super::{generation, preflight, store_owner};
+use super::{generation, ignored_keys, preflight, store_owner};
 use crate::model::failure::Failure;
 pub use source::Source;
 
@@ -149,6 +149,7 @@ fn check_not_a_drill(survey: &Survey) -> Result<(), Failure> {
 async fn prepare(deployment: &mut Deployment, survey: &Survey) -> Result<Vec<String>, Failure> {
     let found = preflight::run(deployment, survey, &Vec::from_iter(survey.wanted())).await?;
     let mut risks = preflight::downgrades(deployment, survey).await?;
+    risks.extend(ignored_keys::risk(&deployment.directory).await);
     let may_be_live = !found.is_empty() && store_owner::may_have_another_writer(deployment, survey);
     if may_be_live || store_owner::is_foreign(deployment, survey, &found) {
         deployment.state.read_only_store = Some(deployment.file.backup.to.clone());
