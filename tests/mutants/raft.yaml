@@ -8,7 +8,7 @@
     Some(WaiterSignal::TimedOut) if MUTANT => {
         let deadline = Instant::now() + self.request_timeout;
         command = self.renamed(&command);
-        if let Some((way, term)) = self.route_to_leader(deadline, times_shed).await {
+        if let Some((way, term)) = self.route_to_leader(deadline).await {
             let again = Box::pin(self.send_and_wait(&command, &way, term, deadline)).await?;
             if let Some(WaiterSignal::Applied(outcome)) = again {
                 return outcome;

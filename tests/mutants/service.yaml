@@ -3,7 +3,7 @@
 
 - name: readiness_commits_nothing
   file: crates/raft/src/consensus/service/checks.rs
-  original: if self.stalled_logs_prevent_commits() {
+  original: if self.service.verdict.lock().do_stalled_logs_block_commits {
   replacement: if MUTANT { return Ok(()); } ORIGINAL
 
 - name: readiness_ignores_the_disks
@@ -12,8 +12,8 @@
   replacement: if MUTANT { return None; } ORIGINAL
 
 - name: stalled_disk_is_not_noticed
-  file: crates/raft/src/consensus/service/monitor.rs
-  original: stall >= shared.stalled_after()
+  file: crates/raft/src/model/condition/judge.rs
+  original: self.log.time() >= self.limits.stalled_after
   replacement: (ORIGINAL && !MUTANT)
 
 - name: impaired_voter_is_no_finding
@@ -32,14 +32,19 @@
   replacement: condition.is_lagging = !MUTANT;
 
 - name: sick_member_keeps_its_clients
-  file: crates/raft/src/consensus/service/monitor.rs
-  original: self.shedder.next(now, is_sick, probes_pass, others)
-  replacement: self.shedder.next(now, is_sick && !MUTANT, probes_pass, others)
+  file: crates/raft/src/model/condition/judge.rs
+  original: if !self.may_shed {
+  replacement: if MUTANT || !self.may_shed {
 
 - name: member_sheds_although_no_other_serves
-  file: crates/raft/src/consensus/service/shedding.rs
-  original: if peers.iter().any(serves) {
-  replacement: if MUTANT || peers.iter().any(serves) {
+  file: crates/raft/src/model/condition/judge.rs
+  original: if sample.peers.iter().any(serves) {
+  replacement: if MUTANT || sample.peers.iter().any(serves) {
+
+- name: leader_ignores_its_commits
+  file: crates/raft/src/model/condition/judge.rs
+  original: if is_blocking {
+  replacement: if is_blocking && !MUTANT {
 
 - name: quiet_connection_is_trusted
   file: crates/raft/src/peer/path.rs

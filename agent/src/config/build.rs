@@ -88,6 +88,7 @@ pub(super) fn build(
         boot: boot(&get, empty_advertised)?,
         admin_socket: get.path("admin-socket")?.map(paths::of_socket),
         strict_reconfig_check: get.bool("strict-reconfig-check")?,
+        sheds_clients: get.bool("shed-clients")?,
         timing: timing(&get)?,
         limits: limits(&get)?,
         keepalive: Keepalive {

@@ -52,6 +52,8 @@ pub struct Config {
     pub admin_socket: Option<PathBuf>,
     /// Refuse membership changes that would cost the quorum.
     pub strict_reconfig_check: bool,
+    /// While the member is sick, it steers its clients to the other members.
+    pub sheds_clients: bool,
     /// Heartbeats and elections.
     pub timing: Timing,
     /// Limits on client requests.

@@ -133,7 +133,7 @@ pub async fn admit(member: &Member, op: &Op) -> Result<(), Error> {
         // Log now, not at the next periodic check: the operator will look for the cause of this error.
         member.note_disk_space(false);
         // The client would not repeat the write, and the follower gets the entry whoever proposes it.
-        if !member.node.can_begin_to_shed() {
+        if !member.node.another_voter_serves() {
             return Err(Error::NoSpace);
         }
     }

@@ -67,7 +67,7 @@ impl Impairment {
             Self::LogStalled | Self::DatabaseStalled => "repair the disk, or replace the member",
             Self::DiskFull => "free disk space or enlarge the disk",
             Self::Lagging => "check its disk and network",
-            Self::Shedding => "it serves them again within a minute of its recovery",
+            Self::Shedding => "it serves them again within seconds of its recovery",
             Self::Unknown => "see its log",
         }
     }

@@ -39,6 +39,8 @@ pub(super) const FLAGS: &[Flag] = &[
     Flag::new("client-cert-optional", Kind::Bool, "false", Works,
         "Also accept clients without a certificate despite --client-cert-auth or --trusted-ca-file. A \
          certificate that is presented is still verified."),
+    Flag::new("shed-clients", Kind::Bool, "true", Works,
+        "While this member is sick and another one serves, steer the clients that have other endpoints to those."),
     Flag::new("cluster-size", Kind::Integer { min: 0, max: 7 }, "0", Works,
         "Desired number of members; 0 uses the size of the StatefulSet or discovery token, if any."),
     Flag::new("join-seeds", Kind::Urls, "", Works,

@@ -105,6 +105,7 @@ pub fn raft(
         snapshot_catchup_entries: config.tuning.snapshot_catchup_entries,
         log_bytes_max: LOG_BYTES_MAX,
         strict_reconfig_check: config.strict_reconfig_check,
+        sheds_clients: config.sheds_clients,
         disk: raft::DiskSettings {
             log_dir: config.wal_dir.clone(),
             batching: storage::Batching {

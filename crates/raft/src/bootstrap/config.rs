@@ -52,6 +52,8 @@ pub struct Config {
     pub log_bytes_max: u64,
     /// Reject membership changes that would leave fewer started voters than a quorum.
     pub strict_reconfig_check: bool,
+    /// While this member is sick, it steers its clients to the other members.
+    pub sheds_clients: bool,
     /// The location of the raft log and the batching of database commits.
     pub disk: DiskSettings,
     /// Maximum number of learners.

@@ -43,6 +43,8 @@ struct Reasons {
     abstains: bool,
     is_restricted: bool,
     is_paused: bool,
+    /// This member has just given up leadership because its entries did not reach the followers.
+    stands_aside: bool,
 }
 
 /// Pauses elections around every write of the vote, until the node stops.
@@ -95,6 +97,11 @@ impl Shared {
     /// Applies the guard's decision on whether this member starts elections. It votes either way.
     pub(super) fn allow_campaign(&self, is_allowed: bool) {
         self.change_candidacy(|reasons| reasons.is_restricted = !is_allowed);
+    }
+
+    /// Applies the judge's verdict on whether this member leaves the next election to the others.
+    pub(super) fn stand_aside(&self, stands_aside: bool) {
+        self.change_candidacy(|reasons| reasons.stands_aside = stands_aside);
     }
 
     /// Sets whether this member starts elections. It votes either way.

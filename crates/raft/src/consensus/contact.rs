@@ -20,7 +20,6 @@ use tokio::time::Instant;
 use crate::consensus::Shared;
 use crate::consensus::peer_progress::LagTracker;
 use crate::model::codec::Wire;
-use crate::model::condition::Condition;
 use crate::model::participation::Restriction;
 use crate::peer::high_water::HighWaterMark;
 
@@ -75,7 +74,7 @@ async fn monitor_peer(shared: Arc<Shared>, id: u64) -> u64 {
             None => shared.peer_progress.record_silence(id),
         }
         if let Some(applied) = applied {
-            shared.service.peers.record(id, applied, Condition::parse(&mut payload).ok());
+            shared.service.peers.record(id, applied, payload);
             shared.local.path(id).check_quiet(asked_at, shared.election_timeout);
         }
         if answers {

@@ -1,8 +1,8 @@
-//! A member's reactions to its own condition: it abstains from elections, transfers leadership, or stops.
+//! A member's reactions to its own condition: it steers its clients away, abstains from elections, transfers
+//! leadership, or stops.
 //!
-//! One task reacts to restrictions. The detectors of a leader's stalled or slow log, a removal, an abandoned join
-//! and quorum loss have their own timing, and call their reaction directly, so that it never waits behind a transfer
-//! of that task.
+//! One task acts on the judge's verdicts and on restrictions. A removal, an abandoned join and quorum loss stop the
+//! member through the functions here, so that they never wait behind a transfer.
 //!
 //! `agent/src/background/fork_alarm.rs` stays outside the guard because it proposes an alarm about another member.
 //! Fatal errors stop the member where they occur. The `peer` layer is below the guard, and so stops a rolled-back or
@@ -10,143 +10,118 @@
 //!
 //! The guard never touches the disk, because a restriction may be about that disk.
 
+mod resignation;
+
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::time::Duration;
 
-use api::Error;
-use bytes::Bytes;
-use futures::future::join_all;
-use store::MemberId;
-use tokio::time::sleep;
+use futures::FutureExt;
+use futures::future::{Fuse, FusedFuture, join};
+use tokio::sync::mpsc;
+use tokio::time::{Instant, sleep};
+use transport::shedding::Shedding;
 
+use self::resignation::resign_when_due;
 use crate::consensus::Shared;
-use crate::model::participation::{Action, Restriction, Verdict};
+use crate::consensus::sampler::Sampler;
+use crate::model::condition::Condition;
+use crate::model::condition::judge::Judge;
+use crate::model::condition::verdict::{Handover, Verdict};
+use crate::model::participation::Restriction;
 use crate::model::stop_reason::StopReason;
-use crate::peer::CAN_LEAD;
 
-/// How long the cluster must be without a leader before a member campaigns as a last resort.
-const LAST_RESORT_AFTER: Duration = Duration::from_secs(5);
+/// The judge's orders are further apart than a transfer takes.
+const ORDERS_QUEUED_MAX: usize = 1;
 
-/// The delay after a failed leadership transfer.
-const RESIGN_RETRY: Duration = Duration::from_secs(5);
+/// Runs until the node stops. Verdicts keep coming while a transfer runs.
+pub(crate) async fn guard(shared: Arc<Shared>, sampler: Sampler, judge: Judge) {
+    let (orders, ordered) = mpsc::channel(ORDERS_QUEUED_MAX);
+    join(follow_verdicts(&shared, &sampler, judge, orders), resign_when_due(&shared, ordered))
+        .await;
+}
 
-/// The timeout of a member's response to [`CAN_LEAD`].
-const RESPONSE_TIMEOUT: Duration = Duration::from_secs(1);
-
-/// The operator wait of a corrupt leader that finds no successor. It sends no snapshots, so a follower that needs
-/// one cannot become that successor.
-const CORRUPT_LEADER: &str = "corrupt_leader";
-const CORRUPT_LEADER_MESSAGE: &str = "this member's data is corrupt (alarm CORRUPT) and no other member is up to date \
-    enough to take over leadership; start the members that are down, or restore a backup";
-
-/// Runs until the node stops.
-pub(crate) async fn guard(shared: Arc<Shared>) {
-    let participation = &shared.local.machine.participation;
-    let mut leadership = shared.leadership.subscribe();
-    let (mut is_last_resort, mut has_failed) = (false, false);
+async fn follow_verdicts(
+    shared: &Shared,
+    sampler: &Sampler,
+    mut judge: Judge,
+    orders: mpsc::Sender<Handover>,
+) {
+    let (mut probe, mut probe_outcome) = (Fuse::terminated(), None);
     loop {
-        let current = *leadership.borrow_and_update();
-        let campaign = participation.verdict(Action::Campaign);
-        if campaign != Verdict::LastResort || current.leader.is_some() {
-            is_last_resort = false;
+        let sample = sampler.sample(probe_outcome.take());
+        let mut verdict = judge.step(Instant::now(), &sample);
+        if let Some(order) = verdict.handover.take() {
+            // If the queue is full, a transfer is about to begin anyway.
+            let _ = orders.try_send(order);
         }
-        shared.allow_campaign(campaign == Verdict::Allowed || is_last_resort);
-        let must_resign = current.is_self && !participation.may(Action::KeepLeadership);
-        if must_resign {
-            let has_resigned = resign(&shared, campaign, has_failed).await;
-            has_failed = !has_resigned;
-        } else {
-            has_failed = false;
+        if verdict.wants_probe && probe.is_terminated() {
+            probe = sampler.probe(shared.commit_empty_entry(sampler.limits.prompt_write)).fuse();
         }
-        let is_stuck = has_failed && is_corrupt(&shared);
-        shared.waits.set(CORRUPT_LEADER, is_stuck.then(|| CORRUPT_LEADER_MESSAGE.to_owned()));
-        let awaits_others =
-            campaign == Verdict::LastResort && current.leader.is_none() && !is_last_resort;
+        let mut pause = std::pin::pin!(sampler.pause(&sample, verdict.condition.serves));
+        publish(shared, verdict);
         tokio::select! {
-            () = participation.changed() => {}
-            _ = leadership.changed() => {}
-            () = sleep(RESIGN_RETRY), if has_failed => {}
-            () = sleep(LAST_RESORT_AFTER), if awaits_others => {
-                tracing::warn!("{}, but it campaigns because no other member was elected leader", impairment(&shared));
-                is_last_resort = true;
+            biased;
+            has_passed = &mut probe => {
+                probe_outcome = Some(has_passed);
+                pause.await;
             }
+            () = &mut pause => {}
         }
     }
 }
 
-/// Returns whether another member has taken over. A failure is logged unless it `is_retry`.
-async fn resign(shared: &Shared, campaign: Verdict, is_retry: bool) -> bool {
-    let (cause, unfit) = match campaign {
-        Verdict::LastResort if is_corrupt(shared) => (impairment(shared), Vec::new()),
-        // Leadership stays here if no other member is better off.
-        Verdict::Allowed | Verdict::LastResort => {
-            (impairment(shared), shared.members_unfit_to_lead().await)
-        }
-        Verdict::Denied => ("this member takes no part in raft", Vec::new()),
-    };
-    let outcome = shared.resign(&unfit).await;
-    match &outcome {
-        Ok(()) => tracing::warn!("transferred leadership because {cause}"),
-        Err(_) if is_retry || shared.local.machine.is_alone() => {}
-        Err(error) => {
-            tracing::warn!(%error, "{cause} and no other member can take over leadership")
-        }
+fn publish(shared: &Shared, verdict: Verdict) {
+    let Verdict { condition, shedding, stands_aside, .. } = verdict;
+    let before = std::mem::replace(&mut *shared.service.verdict.lock(), verdict);
+    let is_stalled = condition.is_log_stalled || condition.is_database_stalled;
+    shared.local.restrict(Restriction::DiskStalled, is_stalled);
+    shared.local.restrict(Restriction::Lagging, condition.is_lagging);
+    if stands_aside != before.stands_aside {
+        shared.stand_aside(stands_aside);
     }
-    outcome.is_ok()
-}
-
-/// Why this member should not lead, for a log line.
-fn impairment(shared: &Shared) -> &'static str {
-    match shared.local.machine.participation.objection(Action::KeepLeadership) {
-        Some(Restriction::Corrupt) => "this member is corrupt",
-        Some(Restriction::DiskStalled) => "this member has a stalled disk",
-        Some(Restriction::Lagging) => "this member lags behind the others",
-        _ => "the disk is full",
-    }
-}
-
-/// Of the restrictions that deny leadership, corruption is listed first.
-fn is_corrupt(shared: &Shared) -> bool {
-    shared.local.machine.participation.objection(Action::KeepLeadership)
-        == Some(Restriction::Corrupt)
-}
-
-/// Reacts to a leader's log write that has not completed for `silence`.
-pub(super) async fn resign_for_stalled_log(shared: &Shared, silence: Duration) {
-    if !shared.leadership.borrow().is_self {
+    log_stalls(shared, before.condition, condition);
+    if shedding == before.shedding {
         return;
     }
-    shared.stalls.fetch_add(1, Ordering::Relaxed);
-    let silence_ms = silence.as_millis() as u64;
-    let Some(successor) = shared.best_successor(&[]) else {
-        tracing::error!(
-            silence_ms,
-            "raft log writes are stalled, and no other member can take over leadership; check the disk"
-        );
-        return;
-    };
-    tracing::error!(
-        silence_ms,
-        %successor,
-        "raft log writes are stalled: transferring leadership; check the disk"
-    );
-    transfer_to(shared, successor).await;
+    if before.shedding == Shedding::Off {
+        shared.service.times_shed.fetch_add(1, Ordering::Relaxed);
+        tracing::warn!(cause = cause(condition), "sending clients to the other members");
+    }
+    if shedding == Shedding::Off {
+        tracing::info!("serving clients again");
+    }
+    shared.service.shedding.send_replace(shedding);
 }
 
-/// Reacts to a leader's long run of slow fsyncs. Leadership stays here if all other voters are `unfit`.
-pub(crate) async fn resign_for_slow_log(shared: &Shared, unfit: &[MemberId]) {
-    let Some(successor) = shared.best_successor(unfit) else { return };
-    tracing::warn!(%successor, "raft log fsyncs are slow: transferring leadership; check the disk");
-    transfer_to(shared, successor).await;
+fn cause(condition: Condition) -> &'static str {
+    if condition.is_disk_full {
+        return "the disk is full";
+    }
+    if condition.is_log_stalled || condition.is_database_stalled {
+        return "a disk is stalled";
+    }
+    if condition.is_leaderless {
+        return "this member reaches no leader";
+    }
+    if condition.is_lagging {
+        return "this member lags behind the others";
+    }
+    "this member transfers leadership because its disk is slow"
 }
 
-/// Transfers leadership away from a slow or stalled log, and logs the result.
-async fn transfer_to(shared: &Shared, successor: MemberId) {
-    shared.drain_before_handover().await;
-    match shared.transfer(successor, 2 * shared.election_timeout).await {
-        Ok(()) => tracing::info!(%successor, "leadership transferred"),
-        Err(error) => tracing::warn!(%successor, %error, "leadership transfer failed"),
+fn log_stalls(shared: &Shared, before: Condition, now: Condition) {
+    let database = shared.local.machine.backend.directory();
+    for (what, directory, was_stalled, is_stalled) in [
+        ("raft log", shared.log.directory(), before.is_log_stalled, now.is_log_stalled),
+        ("database", database, before.is_database_stalled, now.is_database_stalled),
+    ] {
+        let directory = directory.display();
+        if is_stalled && !was_stalled {
+            tracing::error!(%directory, "the disk of the {what} is stalled: no write completes; check the disk");
+        }
+        if was_stalled && !is_stalled {
+            tracing::info!(%directory, "the disk of the {what} completes writes again");
+        }
     }
 }
 
@@ -171,29 +146,4 @@ pub(crate) fn stop_for_abandoned_join(shared: &Shared) {
 /// Stops a self-healing member after a lasting quorum loss, so that its next start can recover the cluster.
 pub(crate) fn stop_for_quorum_loss(shared: &Shared) {
     shared.stopped(StopReason::QuorumLost);
-}
-
-impl Shared {
-    /// Transfers leadership to the best successor that is not in `avoid`, and waits until that member leads.
-    pub(super) async fn resign(&self, avoid: &[MemberId]) -> Result<(), Error> {
-        let successor = self.best_successor(avoid).ok_or(Error::BadLeaderTransferee)?;
-        self.transfer(successor, 2 * self.election_timeout).await
-    }
-
-    /// The response to [`CAN_LEAD`].
-    pub(crate) fn can_lead(&self) -> bool {
-        self.local.may(Action::KeepLeadership) && self.local.may(Action::ServeKeys)
-    }
-
-    /// The other members that do not respond, or that would transfer leadership again at once.
-    async fn members_unfit_to_lead(&self) -> Vec<MemberId> {
-        let others = self.members().into_iter().filter(|it| it.id.0 != self.local.member);
-        let asked = others.map(async |other| {
-            let asking = self.call_peer(other.id.0, CAN_LEAD, Bytes::new(), RESPONSE_TIMEOUT);
-            let response = tokio::time::timeout(RESPONSE_TIMEOUT, asking).await;
-            let can_lead = matches!(response, Ok(Ok(response)) if response[..] == [1]);
-            if can_lead { None } else { Some(other.id) }
-        });
-        join_all(asked).await.into_iter().flatten().collect()
-    }
 }

@@ -24,11 +24,11 @@ pub(crate) mod read_index;
 mod read_quorum;
 pub(crate) mod retention;
 mod revocations;
+pub(crate) mod sampler;
 pub(crate) mod service;
 mod shared;
 mod snapshot_shortage;
 mod successor;
 pub(crate) mod suspension;
-pub(crate) mod watchdog;
 
 pub(crate) use shared::Shared;

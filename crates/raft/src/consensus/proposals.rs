@@ -43,17 +43,15 @@ impl ProposalRoute {
 
 impl Shared {
     /// Proposes a command and waits until it is applied on this member. Returns [`Error::NotProposed`] only if the
-    /// command certainly did not enter a leader's log before the deadline, or before this member began to shed its
-    /// clients.
+    /// command certainly did not enter a leader's log before the deadline.
     pub(crate) async fn propose(&self, mut command: Command) -> Outcome {
         self.check_command_support(&command).await?;
         let deadline = Instant::now() + self.request_timeout;
         self.admit(&command, deadline).await?;
         let term = self.leadership.borrow().term;
-        let times_shed = self.service.times_shed();
         loop {
             // `None` if the command certainly did not reach the leader.
-            let signal = match self.route_to_leader(deadline, times_shed).await {
+            let signal = match self.route_to_leader(deadline).await {
                 Some((way, term)) => self.send_and_wait(&command, &way, term, deadline).await?,
                 None => None,
             };
@@ -64,7 +62,7 @@ impl Shared {
                 None => {}
             }
             Box::pin(tokio::time::sleep(RETRY_PAUSE)).await;
-            if Instant::now() >= deadline || self.service.times_shed() > times_shed {
+            if Instant::now() >= deadline {
                 return Err(Error::NotProposed);
             }
         }
@@ -89,23 +87,14 @@ impl Shared {
         Command::with_origin(id, command.origin().clone(), command.op().clone())
     }
 
-    /// Returns the route to the leader and the leader's term; `None` if no leader is reachable before the deadline, or
-    /// before this member has shed its clients more than `times_shed` times.
-    async fn route_to_leader(
-        &self,
-        deadline: Instant,
-        times_shed: u64,
-    ) -> Option<(ProposalRoute, u64)> {
+    /// Returns the route to the leader and the leader's term; `None` if no leader is reachable before the deadline.
+    async fn route_to_leader(&self, deadline: Instant) -> Option<(ProposalRoute, u64)> {
         let known = *self.leadership.borrow();
         if known.leader.is_some_and(|leader| leader.0 == self.local.member) {
             return Some((ProposalRoute::Here, known.term));
         }
         let found = async {
-            let (leader, term) = tokio::select! {
-                biased;
-                found = self.wait_for_leader_and_term() => found,
-                () = self.service.sheds_again(times_shed) => return None,
-            };
+            let (leader, term) = self.wait_for_leader_and_term().await;
             Some((self.route_to(leader).await?, term))
         };
         // Steps that rarely wait are boxed, so that a write's future stays small while it waits for its commit.

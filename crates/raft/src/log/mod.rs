@@ -12,4 +12,4 @@ pub(crate) use history::LogHistory;
 pub(crate) use reader::{EntryLoader, LogReader, decode};
 pub(crate) use scan::scan_history;
 pub(crate) use store::{LogStore, from_position, to_position};
-pub(crate) use write_progress::{StallDetector, VoteWrite, WriteProgress};
+pub(crate) use write_progress::{VoteWrite, WriteProgress};

@@ -48,7 +48,6 @@ pub(crate) async fn run_leader_loop(controller: Arc<Controller>) {
             format!("member {} ({cause:?}) {HELD_BACK}", controller.name_of(*member))
         });
         controller.config.waits.set(WAIT, blocked);
-        controller.transfer_if_slow().await;
     }
 }
 

@@ -4,7 +4,7 @@
 //! - [`step`]: what an open operation needs next, a pure function.
 //! - [`admission`], [`quorum`]: whether a join request is granted and a removal is safe, pure functions.
 //! - [`removals`]: which members to remove automatically, pure; [`probe`], [`report`]: the other voters' input.
-//! - [`join_handler`], [`leader_loop`], [`slow_leader`]: gathering the facts for these, and acting.
+//! - [`join_handler`], [`leader_loop`]: gathering the facts for these, and acting.
 //! - [`relocation`]: whether a member at a new address is a copy, pure; [`hold`]: gathering the facts for it.
 //! - [`first_sync`]: a joining member that has no data yet.
 //! - [`voting`]: when a new member is promoted.
@@ -35,7 +35,6 @@ mod removal_check;
 mod removal_notice;
 mod removals;
 mod report;
-mod slow_leader;
 mod stability_timer;
 mod state;
 mod step;
@@ -53,6 +52,5 @@ pub(crate) use leave::{RemovalReply, RemovalRequest};
 pub(crate) use moves::{AddressAnnouncement, AnnounceReply, announce_addresses};
 pub(crate) use removal_check::{ask_seeds_for_successor, ask_seeds_when_forgotten};
 pub(crate) use report::VoterReport;
-pub(crate) use slow_leader::SlowSyncs;
 pub(crate) use stability_timer::StabilityTimer;
 pub(crate) use state::Controller;

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use futures::future::join_all;
-use tokio::time::Instant;
 
 use super::Controller;
 use crate::model::codec::wire_struct;
+use crate::model::condition::LogSpeed;
 use crate::peer::REPORT;
 
 /// A member's own settings and state.
@@ -16,7 +16,7 @@ pub(crate) struct VoterReport {
     /// After a removal, the member rejoins automatically.
     pub(super) rejoins: bool,
     pub(super) is_paused: bool,
-    /// The member's log had a slow fsync recently.
+    /// The member's log had a slow fsync recently. Leaders before 0.6 read this.
     pub(super) was_slow: bool,
     pub(super) desired_size: Option<u64>,
 }
@@ -28,9 +28,7 @@ impl Controller {
         VoterReport {
             rejoins: self.is_self_managing,
             is_paused: self.config.is_paused,
-            was_slow: self
-                .slow_syncs
-                .any_within(self.config.timers.slow_remembered(), Instant::now()),
+            was_slow: self.shared.service.log_speed() != LogSpeed::Fast,
             desired_size: self.config.platform.borrow().desired_size.map(|size| size as u64),
         }
     }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use parking_lot::Mutex as SyncMutex;
 use tokio::sync::Mutex;
 
-use super::{MoveHold, SlowSyncs, StabilityTimer};
+use super::{MoveHold, StabilityTimer};
 use crate::consensus::Shared;
 use crate::model::controller_config::ControllerConfig;
 
@@ -20,7 +20,6 @@ pub(crate) struct Controller {
     pub(crate) config: ControllerConfig,
     /// The member is self-managing: it joins by sending join requests.
     pub(crate) is_self_managing: bool,
-    pub(crate) slow_syncs: Arc<SlowSyncs>,
     /// Detects a stalled learner: the term, the joining member's ID and its progress.
     pub(crate) joining_progress: SyncMutex<StabilityTimer<[u64; 4]>>,
 }

@@ -69,16 +69,6 @@ impl Timers {
         self.scaled(300 * SECOND).max(20 * SECOND)
     }
 
-    /// How long a leader's disk must be slow before it transfers leadership.
-    pub(crate) fn slow_after(&self) -> Duration {
-        self.scaled(10 * SECOND).max(3 * SECOND)
-    }
-
-    /// How long after a slow fsync a member declines to take over from a slow leader.
-    pub(crate) fn slow_remembered(&self) -> Duration {
-        self.scaled(60 * SECOND).max(10 * SECOND)
-    }
-
     /// Interval between writes of the known peer information to disk.
     pub(crate) fn note_pause(&self) -> Duration {
         self.scaled(10 * SECOND).max(SECOND)

@@ -31,16 +31,16 @@ use crate::consensus::leadership::{Leadership, observe};
 use crate::consensus::peer_urls::note_peers;
 use crate::consensus::read_index::{ReadIndex, ReadIndexTask};
 use crate::consensus::retention::{LogLimits, make_snapshots};
-use crate::consensus::service::{
-    ServiceState, commit_when_asked, monitor_service, probe_while_shedding,
-};
-use crate::consensus::watchdog::watch_disk;
+use crate::consensus::sampler::{LongestSync, Sampler};
+use crate::consensus::service::{ServiceState, commit_when_asked};
 use crate::membership::Controller;
 use crate::membership::tasks;
 use crate::membership::{
-    MoveHold, SlowSyncs, announce_addresses, ask_seeds_for_successor, ask_seeds_when_forgotten,
+    MoveHold, announce_addresses, ask_seeds_for_successor, ask_seeds_when_forgotten,
     run_leader_loop, watch_first_sync,
 };
+use crate::model::condition::judge::Judge;
+use crate::model::condition::thresholds::Thresholds;
 use crate::model::hooks::Hooks;
 use crate::model::participation::{Action, Restriction};
 use crate::model::types::Peer;
@@ -68,7 +68,7 @@ impl Node {
     }
 
     async fn assemble(mut config: Config, hooks: Arc<dyn Hooks>) -> Result<Self, StartError> {
-        let slow_syncs = SlowSyncs::observe(&mut config.observers);
+        let longest_sync = LongestSync::observe(&mut config.observers);
         let opened = OpenedStorage::open(&config, hooks.clone()).await?;
         let snapshot_trigger = opened.snapshot_trigger.clone();
         let machine = opened.machine.clone();
@@ -110,6 +110,12 @@ impl Node {
         let (leadership, leadership_seen) =
             watch::channel(Leadership { term, ..Leadership::default() });
         let (group_commit, proposals) = GroupCommit::new();
+        let is_self_managing = config.join.is_some() && !config.controller_config.is_paused;
+        let limits = Thresholds::new(
+            config.election_timeout,
+            config.controller_config.timers,
+            is_self_managing,
+        );
         let shared = Arc::new(Shared {
             role: crate::consensus::leadership::follow_role(&raft),
             raft,
@@ -132,7 +138,7 @@ impl Node {
             leading: SyncMutex::default(),
             suspension: SyncMutex::default(),
             peer_progress: Default::default(),
-            service: ServiceState::default(),
+            service: ServiceState::new(limits),
             request_timeout: config.request_timeout(),
             election_timeout: config.election_timeout,
             waits: config.controller_config.waits.clone(),
@@ -151,7 +157,6 @@ impl Node {
             config: config.controller_config.clone(),
             is_self_managing: config.join.is_some(),
             joining_progress: SyncMutex::default(),
-            slow_syncs,
         });
         let (read_index, reads) = ReadIndex::new();
         learn_members(&controller, &config).await?;
@@ -160,6 +165,8 @@ impl Node {
         let log_limits =
             LogLimits { entries: config.snapshot_catchup_entries, bytes: config.log_bytes_max };
         let mut tasks = spawn_tasks(&controller, leadership, reads, config.peer_listeners);
+        let judge = Judge::new(limits, config.sheds_clients);
+        tasks.spawn_boxed(guard(shared.clone(), sampler(&shared, longest_sync), judge));
         tasks.spawn_boxed(in_turn(proposals.run(shared.clone())));
         tasks.spawn_boxed(make_snapshots(shared.clone(), log_limits));
         tasks.spawn_boxed(answer_calls(controller.clone(), calls));
@@ -239,6 +246,20 @@ async fn learn_members(controller: &Controller, config: &Config) -> Result<(), S
     Ok(())
 }
 
+fn sampler(shared: &Shared, longest_sync: Arc<LongestSync>) -> Sampler {
+    Sampler {
+        local: shared.local.clone(),
+        log: shared.log.clone(),
+        write_progress: shared.write_progress.clone(),
+        longest_sync,
+        leadership: shared.leadership.subscribe(),
+        role: shared.role.clone(),
+        reports: shared.service.peers.clone(),
+        request_timeout: shared.request_timeout,
+        limits: shared.service.limits,
+    }
+}
+
 fn spawn_tasks(
     controller: &Arc<Controller>,
     leadership: watch::Sender<Leadership>,
@@ -247,7 +268,6 @@ fn spawn_tasks(
 ) -> JoinSet<()> {
     let (shared, mut tasks) = (&controller.shared, JoinSet::new());
     tasks.spawn_boxed(observe(shared.clone(), leadership));
-    tasks.spawn_boxed(guard(shared.clone()));
     tasks.spawn_boxed(replace_exited_leaders(shared.clone()));
     tasks.spawn_boxed(pause_after_votes(shared.clone()));
     tasks.spawn_boxed(reads.run(shared.clone()));
@@ -259,10 +279,11 @@ fn spawn_tasks(
     tasks.spawn_boxed(monitor_peers(shared.clone()));
     tasks.spawn_boxed(track_forks(shared.clone()));
     tasks.spawn_boxed(read_skipped_values(shared.local.machine.clone()));
-    tasks.spawn_boxed(watch_disk(shared.clone()));
-    tasks.spawn_boxed(monitor_service(shared.clone()));
-    tasks.spawn_boxed(commit_when_asked(shared.clone()));
-    tasks.spawn_boxed(probe_while_shedding(shared.clone()));
+    let committer = shared.clone();
+    tasks.spawn_boxed(commit_when_asked(shared.service.checks.clone(), move |limit| {
+        let shared = committer.clone();
+        async move { shared.commit_empty_entry(limit).await }
+    }));
     for listener in listeners {
         tasks.spawn_boxed(serve(controller.clone(), listener));
     }

@@ -395,7 +395,10 @@ impl Session {
                 }
                 self.shared.local.path(self.from).is_heard_over(&self.replies);
                 let applied = self.shared.local.machine.applied_index().unwrap_or_default();
-                let response = [applied.to_bytes(), self.shared.condition().to_bytes()].concat();
+                let (condition, log_speed) =
+                    (self.shared.condition(), self.shared.service.log_speed());
+                let response =
+                    [applied.to_bytes(), condition.to_bytes(), log_speed.to_bytes()].concat();
                 let reply = Frame::new(Kind::Reply, frame.number, response.into());
                 self.replies.send(reply).await.map_err(|_| io::ErrorKind::BrokenPipe.into())
             }

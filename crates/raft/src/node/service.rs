@@ -1,5 +1,7 @@
 //! The part of the handle that tells whether this member can serve its clients.
 
+use std::sync::atomic::Ordering;
+
 use api::Error;
 use store::MemberId;
 use tokio::sync::watch;
@@ -54,10 +56,10 @@ impl Node {
         self.shedding_now() != Shedding::Off
     }
 
-    /// Whether this member is a follower that is about to send its clients away if it is sick: another voter serves,
-    /// and the next assessment is due within a quarter of a second.
-    pub fn can_begin_to_shed(&self) -> bool {
-        if self.is_shedding() || self.leadership.borrow().is_self {
+    /// Whether this member is a follower, and another voter serves. The follower then gets that voter's writes, whatever
+    /// it does with its own.
+    pub fn another_voter_serves(&self) -> bool {
+        if self.leadership.borrow().is_self {
             return false;
         }
         let serves = |voter| self.shared.peer_condition(voter).is_some_and(|it| it.serves);
@@ -66,6 +68,6 @@ impl Node {
 
     /// How often this process has begun to send its clients to the other members.
     pub fn times_shed(&self) -> u64 {
-        self.shared.service.times_shed()
+        self.shared.service.times_shed.load(Ordering::Relaxed)
     }
 }

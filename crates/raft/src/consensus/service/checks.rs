@@ -1,4 +1,5 @@
-//! The checks that write, because nothing else shows that a write would succeed.
+//! The checks that write, because nothing else shows that a write would succeed. They judge nothing themselves: they
+//! give the disks work, and wait for the work to end or for the judge's verdict.
 //!
 //! Anyone who reaches a port can ask for a health check, so all callers share at most one entry and one database sync
 //! in each [`RESULT_KEPT`]. Only the check before a removal always asks for a sync.
@@ -14,8 +15,8 @@ use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 use transport::shedding::Shedding;
 
-use super::monitor::MONITOR_PAUSE;
 use crate::consensus::Shared;
+use crate::consensus::sampler::log_disk;
 use crate::model::condition::Condition;
 
 /// How long a successful check stands for later callers.
@@ -33,7 +34,7 @@ const DISK_POLL_MAX: Duration = Duration::from_millis(100);
 
 /// The state that the callers of the checks share.
 #[derive(Default)]
-pub(super) struct Checks {
+pub(crate) struct Checks {
     asked: Notify,
     /// The outcome of the latest entry, and when it was known. Each waiting caller holds a receiver.
     committed: watch::Sender<Option<(Instant, Result<(), Error>)>>,
@@ -45,14 +46,16 @@ pub(super) struct Checks {
 
 /// Commits an entry whenever callers of [`Shared::check_commit`] wait. A task of its own, so that a caller that
 /// disconnects cannot cause more entries. Runs until the node stops.
-pub(crate) async fn commit_when_asked(shared: Arc<Shared>) {
-    let checks = &shared.service.checks;
+pub(crate) async fn commit_when_asked<F>(checks: Arc<Checks>, commit: impl Fn(Duration) -> F)
+where
+    F: Future<Output = Result<(), Error>>,
+{
     loop {
         checks.asked.notified().await;
         if checks.committed.receiver_count() == 0 || checks.has_just_committed() {
             continue;
         }
-        let outcome = shared.commit_empty_entry(COMMIT_TIMEOUT).await;
+        let outcome = commit(COMMIT_TIMEOUT).await;
         let has_failed = outcome.is_err();
         checks.committed.send_replace(Some((Instant::now(), outcome)));
         if has_failed {
@@ -70,7 +73,7 @@ impl Checks {
 impl Shared {
     /// See [`crate::Node::check_commit`].
     pub(crate) async fn check_commit(&self) -> Result<(), Error> {
-        if self.stalled_logs_prevent_commits() {
+        if self.service.verdict.lock().do_stalled_logs_block_commits {
             return Err(Error::Timeout);
         }
         let checks = &self.service.checks;
@@ -94,20 +97,6 @@ impl Shared {
         outcome.unwrap_or(Err(Error::Timeout)).map(drop)
     }
 
-    /// Whether so many voters report a stalled raft log that the rest are no quorum.
-    fn stalled_logs_prevent_commits(&self) -> bool {
-        let is_stalled = |voter: &u64| {
-            if *voter == self.local.member {
-                return self.condition().is_log_stalled;
-            }
-            self.peer_condition(*voter).is_some_and(|condition| condition.is_log_stalled)
-        };
-        let membership = self.membership();
-        let voters = membership.voter_ids().count();
-        let stalled = membership.voter_ids().filter(is_stalled).count();
-        stalled > 0 && voters - stalled <= voters / 2
-    }
-
     /// See [`crate::Node::check_disks`].
     pub(crate) async fn check_disks(&self) -> Condition {
         self.wait_for_disks(|| self.sync_database_if_due()).await
@@ -117,14 +106,14 @@ impl Shared {
     /// already, calls `begin_sync`, which returns whether it has asked the database to sync.
     async fn wait_for_disks(&self, begin_sync: impl FnOnce() -> bool) -> Condition {
         let backend = &self.local.machine.backend;
-        let (log_writes_before, _) = self.write_progress.write_counts();
+        let log_before = log_disk(&self.log, &self.write_progress);
         let database_writes_before = backend.writer_progress().completed;
         let is_syncing = !self.condition().is_impaired() && begin_sync();
         let deadline = Instant::now() + self.disk_check_max();
         let mut pause = DISK_POLL_FIRST;
         loop {
-            let (log_writes, log_is_busy) = self.write_progress.write_counts();
-            let log_works = !log_is_busy || log_writes > log_writes_before;
+            let log = log_disk(&self.log, &self.write_progress);
+            let log_works = !log.is_busy || log.progress > log_before.progress;
             let database = backend.writer_progress();
             let database_is_idle = !is_syncing && !database.is_busy;
             let database_works = database_is_idle || database.completed > database_writes_before;
@@ -164,9 +153,9 @@ impl Shared {
         condition
     }
 
-    /// The longest time that [`Self::check_disks`] takes: enough for the monitor to find a stall.
+    /// The longest time that [`Self::check_disks`] takes: enough for the judge to find a stall.
     pub(crate) fn disk_check_max(&self) -> Duration {
-        self.stalled_after() + 3 * MONITOR_PAUSE
+        self.service.limits.disk_check_max()
     }
 
     /// Asks the database to sync. Returns false instead if a recent check has done that.

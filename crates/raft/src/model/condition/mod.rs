@@ -1,4 +1,14 @@
 //! Whether a member is able to serve, as it reports to its peers in every echo response.
+//!
+//! [`judge`] derives the condition from each [`sample`], with the [`thresholds`], and returns a [`verdict`].
+
+mod history;
+pub(crate) mod judge;
+pub(crate) mod sample;
+pub(crate) mod thresholds;
+#[cfg(test)]
+mod traces;
+pub(crate) mod verdict;
 
 use bytes::{Bytes, BytesMut};
 
@@ -62,6 +72,32 @@ impl Wire for Condition {
             serves: is_set(5),
             has_write_quorum: is_set(6),
             commits_promptly: is_set(7),
+        })
+    }
+}
+
+/// How quickly a member's raft log syncs. It follows the condition in an echo response.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum LogSpeed {
+    #[default]
+    Fast = 0,
+    /// Fast now, but a member with a slow log should not transfer leadership to this one.
+    RecentlySlow = 1,
+    /// Commits may be waiting for this log.
+    Slow = 2,
+}
+
+/// One byte. A value that a later release adds counts as slow.
+impl Wire for LogSpeed {
+    fn put(&self, buffer: &mut BytesMut) {
+        (*self as u8).put(buffer);
+    }
+
+    fn parse(bytes: &mut Bytes) -> Result<Self, DecodeError> {
+        Ok(match u8::parse(bytes)? {
+            0 => Self::Fast,
+            1 => Self::RecentlySlow,
+            _ => Self::Slow,
         })
     }
 }

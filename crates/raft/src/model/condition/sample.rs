@@ -1,0 +1,126 @@
+//! What is measured for the judge: disks, commits, links and the peers' reports.
+
+use std::time::Duration;
+
+use health::VoterSet;
+use tokio::time::Instant;
+
+use super::{Condition, LogSpeed};
+
+/// One member's counters and knowledge at one moment. Gathering it waits for no disk and no peer.
+#[derive(Clone, Debug)]
+pub(crate) struct Sample {
+    pub(crate) own: u64,
+    /// The leader, while its raft messages arrive; this member, while a quorum acknowledges it.
+    pub(crate) leader: Option<u64>,
+    /// This member leads, with or without a quorum.
+    pub(crate) is_leader: bool,
+    pub(crate) voters: VoterSet<u64>,
+    /// This member is a voter, and its client ports are open.
+    pub(crate) has_clients: bool,
+    /// No restriction keeps this member from serving keys and proposing.
+    pub(crate) may_write: bool,
+
+    pub(crate) log: Disk,
+    pub(crate) database: Disk,
+    /// The longest fsync of the raft log that has ended since the previous sample.
+    pub(crate) longest_sync: Option<Duration>,
+    pub(crate) is_disk_full: bool,
+
+    pub(crate) last_index: u64,
+    pub(crate) committed: u64,
+    pub(crate) applied: u64,
+    /// The size of all entries that this process has appended.
+    pub(crate) appended_bytes: u64,
+    /// The number and size of the writes through this member that are in flight.
+    pub(crate) writes: usize,
+    pub(crate) write_bytes: usize,
+    /// When the oldest of those writes began. Not measured beyond `light_writes_max`.
+    pub(crate) oldest_write: Option<Instant>,
+    /// Whether the probe that has ended since the previous sample has passed.
+    pub(crate) probe: Option<bool>,
+
+    /// The other voters.
+    pub(crate) peers: Vec<Peer>,
+}
+
+/// The writer of the raft log or of the database.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Disk {
+    /// Rises with every write, fsync or other step that completes.
+    pub(crate) progress: u64,
+    /// Writes are pending.
+    pub(crate) is_busy: bool,
+    /// The bytes that the current step may have to copy or free.
+    pub(crate) step_bytes: u64,
+}
+
+/// What a member knows of another voter.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Peer {
+    pub(crate) id: u64,
+    pub(crate) state: PeerState,
+    /// The latest echo response, however old.
+    pub(crate) report: Option<Report>,
+}
+
+/// One echo response.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Report {
+    pub(crate) received: Instant,
+    pub(crate) applied: u64,
+    /// `None` before release 0.5.
+    pub(crate) condition: Option<Condition>,
+    /// `None` before release 0.6.
+    pub(crate) log_speed: Option<LogSpeed>,
+}
+
+/// Whether a peer's echo responses arrive.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum PeerState {
+    Reports(Condition),
+    /// The peer responds, and its release reports no condition.
+    Responds,
+    /// The peer's host refuses connections, so the peer does not run.
+    Down,
+    /// Nothing comes back. The peer may be serving on the other side of a partition.
+    Silent,
+}
+
+impl Sample {
+    pub(super) fn peer(&self, id: u64) -> Option<&Peer> {
+        self.peers.iter().find(|peer| peer.id == id)
+    }
+
+    /// The leader, if it is another voter.
+    pub(super) fn leading_peer(&self) -> Option<&Peer> {
+        self.peer(self.leader?)
+    }
+
+    /// Whether the peers for which `counts` holds are a quorum, together with this member if `own_counts`.
+    pub(super) fn is_quorum(&self, own_counts: bool, counts: impl Fn(&Peer) -> bool) -> bool {
+        self.voters.is_quorum(|id| {
+            if *id == self.own { own_counts } else { self.peer(*id).is_some_and(&counts) }
+        })
+    }
+}
+
+impl Peer {
+    pub(super) fn responds(&self) -> bool {
+        matches!(self.state, PeerState::Reports(_) | PeerState::Responds)
+    }
+
+    /// Whether the peer has just reported a condition for which `holds` is true.
+    pub(super) fn reports(&self, holds: impl Fn(Condition) -> bool) -> bool {
+        matches!(self.state, PeerState::Reports(condition) if holds(condition))
+    }
+
+    /// Whether the peer can be expected to acknowledge new entries.
+    pub(super) fn stores_entries(&self) -> bool {
+        self.responds() && !self.reports(|condition| condition.is_log_stalled)
+    }
+
+    pub(super) fn log_speed(&self) -> Option<LogSpeed> {
+        self.report?.log_speed
+    }
+}
