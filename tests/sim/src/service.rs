@@ -1,5 +1,8 @@
 //! Checks that clients are served, and that health checks tell the truth, while a partial fault lasts.
 
+pub mod recurring;
+pub mod single_endpoint;
+
 use std::time::Duration;
 
 use serde::Deserialize;
@@ -20,6 +23,10 @@ pub const REMOVAL_RULE: &str = "removal-beside-sick-voter";
 pub const BALANCING_RULE: &str = "balanced-writes";
 pub const LAST_RESORT_RULE: &str = "last-resort-read";
 pub const SHEDDING_RULE: &str = "shedding";
+pub const SINGLE_ENDPOINT_RULE: &str = "single-endpoint-writes";
+pub const KEPT_LEASE_RULE: &str = "kept-lease";
+pub const RECURRENCE_RULE: &str = "writes-between-faults";
+pub const BLACK_HOLE_RULE: &str = "leader-behind-black-hole";
 
 /// How long after the start of a fault a write may fail, and a health check may be wrong.
 pub const DETECTION_MAX: Duration = Duration::from_secs(10);
@@ -107,16 +114,14 @@ fn check_verdict(lasting: &LastingFault, member: &Observation) -> Result<(), Str
 fn check_readiness(lasting: &LastingFault, member: &Observation) -> Result<(), String> {
     trace::count(format!("rule {READINESS_RULE}"));
     let is_sick = lasting.sick.contains(&member.server);
-    // Such a member applies writes in memory for as long as no other member can serve.
-    let may_commit_unready =
-        is_sick && matches!(lasting.fault, Fault::HungDisk(_, Disks::Database));
     for (name, outcome) in &member.responses.readiness {
         match (outcome, &member.responses.write) {
             (Ok(()), Err(error)) => {
                 return Err(format!("{name} passes, and a write fails: {error:#}"));
             }
             (Ok(()), Ok(())) if is_sick => return Err(format!("{name} passes on a sick member")),
-            (Err(error), Ok(())) if !may_commit_unready => {
+            // A sick member still serves the clients that stay with it, as well as it can.
+            (Err(error), Ok(())) if !is_sick => {
                 return Err(format!("a write commits, and {name} fails: {error:#}"));
             }
             _ => {}
@@ -142,14 +147,7 @@ pub fn check_balanced_writes(
             trace::count("client put that changes of users have delayed on slow disks");
             continue;
         }
-        return Err(format!(
-            "a client that knows all members has a write fail {:.2?} after the fault began, and {:.2?} after it \
-             was sent to the servers {:?}: {}",
-            write.failed_at - fault_began_at,
-            write.failed_at - write.began_at,
-            write.servers,
-            write.error
-        ));
+        return Err(describe("a client that knows all members", write, fault_began_at));
     }
     Ok(())
 }
@@ -216,6 +214,16 @@ pub fn check_shedding(
         return Err(format!("server {server} flaps: it has shed its clients {times} times"));
     }
     Ok(())
+}
+
+fn describe(client: &str, write: &FailedWrite, fault_began_at: Duration) -> String {
+    format!(
+        "{client} has a write fail {:.2?} after the fault began, and {:.2?} after it was sent to the servers {:?}: {}",
+        write.failed_at.saturating_sub(fault_began_at),
+        write.failed_at - write.began_at,
+        write.servers,
+        write.error
+    )
 }
 
 fn require_success(what: &str, outcome: &anyhow::Result<()>) -> Result<(), String> {

@@ -4,6 +4,7 @@ mod disaster;
 mod healing;
 mod lasting_fault;
 mod plan;
+mod recurring_fault;
 mod restore_attempt;
 
 use std::time::Duration;

@@ -36,6 +36,9 @@ pub struct Connection {
     pub server: MachineId,
     /// How long [`Self::unary`] waits for the response.
     pub request_timeout: Duration,
+    /// Requests tell the server of `request_timeout`, in `grpc-timeout`.
+    pub sends_timeout: bool,
+    pub user_agent: Option<&'static str>,
     /// The auth token that every request carries.
     pub token: Option<String>,
     requests: SendRequest<Bytes>,
@@ -106,7 +109,15 @@ impl Connection {
 
     /// A connection whose I/O the caller drives.
     pub fn new(server: MachineId, requests: SendRequest<Bytes>, token: Option<String>) -> Self {
-        Self { server, request_timeout: REQUEST_TIMEOUT, token, requests, task: JoinSet::new() }
+        Self {
+            server,
+            request_timeout: REQUEST_TIMEOUT,
+            sends_timeout: false,
+            user_agent: None,
+            token,
+            requests,
+            task: JoinSet::new(),
+        }
     }
 
     /// Sends one request to a method such as `KV/Put` or `v3lockpb.Lock/Lock`, and returns the first response.
@@ -142,6 +153,12 @@ impl Connection {
         let mut head = http::Request::post(format!("http://member/{package}{method}"));
         if let Some(token) = &self.token {
             head = head.header("token", token.as_str());
+        }
+        if let Some(user_agent) = self.user_agent {
+            head = head.header("user-agent", user_agent);
+        }
+        if self.sends_timeout {
+            head = head.header("grpc-timeout", format!("{}u", self.request_timeout.as_micros()));
         }
         if requires_leader {
             head = head.header("hasleader", "true");

@@ -31,7 +31,7 @@ const ABANDONED_TTL_S: i64 = 60;
 const ABANDON_EVERY: Duration = Duration::from_secs(20);
 
 /// How long etcd's Go client waits before it opens another keep-alive stream.
-const REOPEN_PAUSE: Duration = Duration::from_millis(500);
+pub const REOPEN_PAUSE: Duration = Duration::from_millis(500);
 
 pub struct Lease {
     pub id: i64,

@@ -6,6 +6,7 @@ mod balancer;
 mod compaction;
 mod fault_load;
 mod final_state;
+mod go_client;
 mod grpc;
 mod keys;
 mod leases;
@@ -24,8 +25,8 @@ use std::time::Duration;
 
 use tokio::time::sleep;
 
-pub use self::balancer::{BalancedWrites, FailedWrite, WRITE_TIMEOUT};
 pub use self::final_state::{KEY_RULE, WATCH_RULE};
+pub use self::go_client::{FailedWrite, GoClient, GoClients, WRITE_TIMEOUT};
 use self::grpc::Connection;
 pub use self::probes::{Endpoint, Responses};
 use self::record::Record;
@@ -201,9 +202,13 @@ impl Clients {
         })
     }
 
-    /// Starts a client that knows all `endpoints`, and writes until the result is dropped.
-    pub fn start_balanced_writes(&self, endpoints: Vec<Endpoint>) -> BalancedWrites {
-        BalancedWrites::start(&self.process, self.shared.clone(), endpoints)
+    /// See [`GoClients::start`].
+    pub fn start_go_clients(
+        &self,
+        endpoints: Vec<Endpoint>,
+        filler_bytes: usize,
+    ) -> tokio::task::JoinHandle<anyhow::Result<GoClients>> {
+        self.process.spawn(GoClients::start(self.shared.clone(), endpoints, filler_bytes))
     }
 
     /// See [`probes::probe`].

@@ -69,6 +69,9 @@ impl LastingFault {
         if members.len() > 1 {
             choices.extend(NETWORK_FAULTS);
         }
+        if members.len() > 2 {
+            choices.extend([mtu_black_hole as Choice; 2]);
+        }
         pick(&choices)(&members)
     }
 
@@ -175,6 +178,11 @@ fn cut_off(members: &[MachineId]) -> LastingFault {
         Fault::Partition(one.clone(), others),
     ]);
     LastingFault::disabling(fault, one)
+}
+
+/// Heartbeats and votes pass, and the first large entry does not.
+fn mtu_black_hole(members: &[MachineId]) -> LastingFault {
+    LastingFault::disabling(Fault::MtuBlackHole(members[0]), vec![members[0]])
 }
 
 fn one_way_link(members: &[MachineId]) -> LastingFault {

@@ -2,6 +2,7 @@
 
 mod bit_flip;
 pub mod lasting;
+pub mod recurring;
 pub mod schedule;
 
 use std::fs;
@@ -28,6 +29,10 @@ pub enum Fault {
     Partition(Machines, Machines),
     /// Packets from the first group to the second are dropped.
     OneWayPartition(Machines, Machines),
+    /// No packets pass between any two servers. Clients still reach them.
+    PeerNetworkDown,
+    /// The machine's links to other servers drop large packets in both directions, as after a wrong MTU.
+    MtuBlackHole(MachineId),
     Delay(MachineId, Duration),
     /// Every packet from the first machine to the second is this late.
     SlowLink(MachineId, MachineId, Duration),
@@ -119,7 +124,12 @@ impl Fault {
         use Fault::*;
         matches!(
             self,
-            Delay(..) | SlowLink(..) | DeadConnections(_) | ForgetfulFirewall(_) | LittleCpu(..)
+            Delay(..)
+                | SlowLink(..)
+                | MtuBlackHole(_)
+                | DeadConnections(_)
+                | ForgetfulFirewall(_)
+                | LittleCpu(..)
         )
     }
 
@@ -144,6 +154,15 @@ impl Fault {
                 block(cluster, [pairs(&one, &other), pairs(&other, &one)].concat())
             }
             Self::OneWayPartition(from, to) => block(cluster, pairs(&from, &to)),
+            Self::PeerNetworkDown => {
+                let servers: Machines = (0..cluster.servers.len()).collect();
+                let mut links = pairs(&servers, &servers);
+                links.retain(|(from, to)| from != to);
+                block(cluster, links)
+            }
+            Self::MtuBlackHole(id) => {
+                set(cluster, Some(id), |it, id| it.network.lock().mtu_black_hole = id)
+            }
             Self::Delay(id, delay) => {
                 set(cluster, delay, move |it, delay| it.network.lock().interface(id).delay = delay)
             }

@@ -32,6 +32,9 @@ const DNS_TIMEOUT: Duration = Duration::from_secs(5);
 /// A member trusts only a refusal that has come from the kernel.
 const ECONNREFUSED: i32 = 111;
 
+/// The most data in a packet that passes an MTU black hole.
+pub const SMALL_PACKET_BYTES_MAX: usize = 1400;
+
 /// The number of a machine.
 pub type MachineId = usize;
 
@@ -54,6 +57,8 @@ pub struct State {
     pub link_delays: BTreeMap<(MachineId, MachineId), Duration>,
     /// A firewall between the servers forgets a connection that is idle for this long.
     pub firewall_idle_max: Option<Duration>,
+    /// The server whose links to other servers drop large packets.
+    pub mtu_black_hole: Option<MachineId>,
     /// The connections whose packets are dropped in both directions.
     dead: BTreeSet<u64>,
     pub names: BTreeMap<String, IpAddr>,
@@ -301,6 +306,13 @@ impl State {
         is_between_servers(ends) && self.firewall_idle_max.is_some_and(|idle_max| idle > idle_max)
     }
 
+    /// Whether an MTU black hole drops the next segment from `side`. All later data waits behind that segment.
+    fn is_too_large(&self, ends: &[End; 2], side: usize) -> bool {
+        let Some((_, Segment::Data(bytes))) = ends[side].sent.front() else { return false };
+        let is_affected = ends.iter().any(|end| Some(end.machine) == self.mtu_black_hole);
+        is_affected && is_between_servers(ends) && bytes.len() > SMALL_PACKET_BYTES_MAX
+    }
+
     /// `None` if the SYN or its answer is lost.
     fn handshake(&mut self, from: MachineId, remote: SocketAddr) -> Option<io::Result<u64>> {
         let own_ip = self.interfaces[&from].ip;
@@ -324,6 +336,9 @@ impl State {
             return false;
         }
         let mut route = self.route(ends[side].machine, ends[1 - side].address.ip());
+        if self.is_too_large(ends, side) {
+            route = None;
+        }
         if self.dead.contains(&id) || self.is_forgotten_by_firewall(ends) {
             self.dead.insert(id);
             route = None;

@@ -7,6 +7,7 @@ use api::etcdserverpb::{MemberRemoveRequest, PutRequest};
 use super::{Scenario, Script};
 use crate::faults::Fault;
 use crate::faults::lasting::LastingFault;
+use crate::faults::recurring::RecurringFault;
 use crate::health::sheds;
 use crate::machine::clock;
 use crate::machine::disk::Disks;
@@ -25,9 +26,17 @@ pub const ALL: &[Scenario] = &[
     ("quorum_needs_a_follower_that_keeps_stalling", quorum_needs_a_follower_that_keeps_stalling),
     ("follower_that_still_sheds_is_no_spare", follower_that_still_sheds_is_no_spare),
     ("firewall_forgets_idle_connections", firewall_forgets_idle_connections),
+    ("disk_of_a_follower_pauses_again_and_again", || pause_again_and_again(follower)),
+    ("disk_of_the_leader_pauses_again_and_again", || pause_again_and_again(leader)),
+    ("network_blinks_again_and_again", network_blinks_again_and_again),
+    ("links_of_the_leader_drop_large_packets", || drop_large_packets(leader)),
+    ("links_of_a_follower_drop_large_packets", || drop_large_packets(follower)),
 ];
 
 const FIREWALL_IDLE_MAX: Duration = Duration::from_secs(5);
+
+/// The time between two occurrences of a recurring fault.
+const CALM: Duration = Duration::from_secs(12);
 
 fn disable(
     fault: fn(Vec<MachineId>, Disks) -> Fault,
@@ -39,6 +48,30 @@ fn disable(
     let lasting = LastingFault::disabling(fault(sick.clone(), disks), sick);
     assert_eq!(script.check_service(&lasting), Ok(()));
     script.expect_same_members(20, &before)
+}
+
+fn pause_again_and_again(choose: fn(&Script) -> Vec<MachineId>) -> Script {
+    let script = Script::running(Setup::of_size(3));
+    let recurring = RecurringFault::disk_pause(choose(&script)[0], Disks::Both, CALM);
+    recur(script, &recurring)
+}
+
+fn network_blinks_again_and_again() -> Script {
+    recur(Script::running(Setup::of_size(3)), &RecurringFault::network_blink(CALM))
+}
+
+fn recur(mut script: Script, recurring: &RecurringFault) -> Script {
+    let before = script.member_ids();
+    assert_eq!(script.check_recurring(recurring), Ok(()));
+    script.expect_same_members(20, &before)
+}
+
+fn drop_large_packets(choose: fn(&Script) -> Vec<MachineId>) -> Script {
+    let mut script = Script::running(Setup::of_size(3));
+    let (before, sick) = (script.member_ids(), choose(&script));
+    let lasting = LastingFault::disabling(Fault::MtuBlackHole(sick[0]), sick);
+    assert_eq!(script.check_service(&lasting), Ok(()));
+    script.expect_same_members(40, &before)
 }
 
 /// A single member checks its disk space rarely, and the clients that it has sent away trigger no check.

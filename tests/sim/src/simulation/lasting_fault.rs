@@ -1,5 +1,6 @@
 //! The part of a run in which one partial fault lasts in a healthy cluster, and [`service`] judges the members.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -9,19 +10,25 @@ use raft::{RemovalReason, RemoveError};
 use tokio::task::JoinHandle;
 
 use super::Simulation;
-use crate::clients::Endpoint;
+use crate::clients::{Endpoint, GoClients};
 use crate::faults::Fault;
 use crate::faults::lasting::LastingFault;
+use crate::faults::recurring::RecurringFault;
 use crate::machine::clock;
-use crate::machine::network::MachineId;
-use crate::service::{self, DETECTION_MAX, Observation, Verdict};
+use crate::machine::network::{MachineId, SMALL_PACKET_BYTES_MAX};
+use crate::service::{self, DETECTION_MAX, Observation, Verdict, single_endpoint};
 use crate::trace;
 
-/// How long the balancing client runs before the fault, so that it has a connection to every member.
+const RECURRING_PROBABILITY: f64 = 0.2;
+
+/// How long the Go clients run before the fault, so that they have a connection to every endpoint.
 const WARM_UP: Duration = Duration::from_secs(1);
 
 /// How long no client writes behind a firewall: longer than the firewall remembers a connection.
 const IDLE_FOR: Duration = Duration::from_secs(7);
+
+/// How long a leader behind an MTU black hole may keep leading. etcd has another leader after 3 to 7 s.
+const BLACK_HOLE_LEADER_MAX: Duration = Duration::from_secs(7);
 
 /// A follower may acknowledge earlier entries for this long after its disk has begun to hang.
 const LAST_ACKNOWLEDGMENTS_FOR: Duration = Duration::from_millis(100);
@@ -39,25 +46,24 @@ const PROBING_UNTIL: Duration = Duration::from_secs(24);
 const ROUND_MIN: Duration = Duration::from_secs(5);
 const ROUND_MAX: Duration = Duration::from_secs(10);
 
+/// How often the member on each server has begun to shed its clients.
+type ShedCounts = BTreeMap<MachineId, u64>;
+
 impl Simulation {
-    /// Runs [`Self::check_service`] with a fault that the seed chooses, and ends that fault.
+    /// Runs [`Self::check_service`] or [`Self::check_recurring`] with a fault that the seed chooses, and ends that fault.
     pub fn endure_random_fault(&mut self) -> Result<(), String> {
         self.plan.owes_lasting_fault = false;
+        if rand::random_bool(RECURRING_PROBABILITY) {
+            let recurring = &RecurringFault::random(&self.cluster);
+            trace::count(format!("recurring {}", recurring.fault.kind()));
+            let outcome = self.check_recurring(recurring);
+            return self.conclude(&recurring.fault, outcome);
+        }
         let lasting = &LastingFault::random(&self.cluster);
         trace::count(format!("lasting {}", lasting.fault.kind()));
         let outcome = self.check_service(lasting);
-        self.clients.record().first_violation()?;
-        let has_ended_early = self.has_ended_early(lasting);
-        if has_ended_early {
-            trace::count("lasting fault that a blocked task has ended");
-        } else if let Err(violation) = outcome {
-            return Err(format!(
-                "at {:.2?}, during {:?}: {violation}",
-                clock::now(),
-                lasting.fault
-            ));
-        }
-        self.end_faults();
+        let has_ended_early = self.has_ended_early(&lasting.fault);
+        self.conclude(&lasting.fault, outcome)?;
         let members = self.cluster.members();
         if !has_ended_early && members.len() > 2 && lasting.forbids_any_removal(members.len()) {
             self.run_for(LATE_COMMIT_MAX);
@@ -66,21 +72,33 @@ impl Simulation {
         Ok(())
     }
 
+    /// Ends `fault`. The `outcome` of its checks is void if the fault has ended early.
+    fn conclude(&mut self, fault: &Fault, outcome: Result<(), String>) -> Result<(), String> {
+        self.clients.record().first_violation()?;
+        if self.has_ended_early(fault) {
+            trace::count("lasting fault that a blocked task has ended");
+        } else if let Err(violation) = outcome {
+            return Err(format!("at {:.2?}, during {fault:?}: {violation}", clock::now()));
+        }
+        self.end_faults();
+        Ok(())
+    }
+
     /// Starts a fault in a healthy cluster, and checks the members' service for about half a minute.
     pub fn check_service(&mut self, lasting: &LastingFault) -> Result<(), String> {
-        let members = self.cluster.members();
-        let endpoints = self
-            .complete(self.clients.endpoints(members.clone()))
-            .map_err(|error| format!("a healthy member rejects a client: {error:#}"))?;
-        let mut writes = self.clients.start_balanced_writes(endpoints.clone());
-        self.run_for(WARM_UP);
+        let (members, endpoints) = (self.cluster.members(), self.log_in_everywhere()?);
+        let mut clients = self.start_go_clients(&endpoints, &lasting.fault)?;
         let (began_at, sheds_before) = (clock::now(), self.times_shed(&members)?);
+        let first_leader = self.cluster.leader().ok_or("a healthy cluster has no leader")?;
         self.inject(lasting.fault.clone(), Duration::MAX);
         self.clients.write_and_read(&members);
         if matches!(lasting.fault, Fault::ForgetfulFirewall(_)) {
-            drop(writes);
+            drop(clients);
             self.run_without_writes(IDLE_FOR);
-            writes = self.clients.start_balanced_writes(endpoints.clone());
+            clients = self.start_go_clients(&endpoints, &lasting.fault)?;
+        }
+        if matches!(lasting.fault, Fault::MtuBlackHole(id) if id == first_leader) {
+            self.check_leader_is_replaced(first_leader)?;
         }
         // A leader that cannot commit may have stepped down by the time of the later request.
         let mut early_removal = None;
@@ -88,7 +106,7 @@ impl Simulation {
             self.run_for(LAST_ACKNOWLEDGMENTS_FOR);
             early_removal = self.request_removal(lasting);
         }
-        self.run_for(began_at + DETECTION_MAX - clock::now());
+        self.run_for((began_at + DETECTION_MAX).saturating_sub(clock::now()));
         early_removal.iter().for_each(JoinHandle::abort);
         self.check_prompt_rejection(lasting)?;
         let (has_quorum, term) = (lasting.spares_quorum(members.len()), self.leader_term());
@@ -98,18 +116,47 @@ impl Simulation {
             // The command would keep trying, and rightly succeed when the fault ends.
             removal.iter().for_each(JoinHandle::abort);
         }
+        single_endpoint::check(lasting, began_at, first_leader, &clients.single)?;
         if has_quorum {
-            service::check_balanced_writes(lasting, members.len(), began_at, &writes.failures())?;
+            let failures = clients.balanced.failed_writes();
+            service::check_balanced_writes(lasting, members.len(), began_at, &failures)?;
             service::check_leader_changes(lasting, term, self.leader_term())?;
         }
         self.check_voters(&members)?;
         if lasting.disables_all(members.len()) {
             self.check_none_sheds(&members)?;
         }
-        let sheds = self.times_shed(&members)?;
-        for (at, server) in members.into_iter().enumerate() {
-            let times = sheds[at].checked_sub(sheds_before[at]).ok_or("a member has restarted")?;
+        for (server, times) in self.times_shed_since(&sheds_before)? {
             service::check_shedding(lasting, has_quorum, server, times)?;
+        }
+        Ok(())
+    }
+
+    pub(super) fn log_in_everywhere(&mut self) -> Result<Vec<Endpoint>, String> {
+        self.complete(self.clients.endpoints(self.cluster.members()))
+            .map_err(|error| format!("a healthy member rejects a client: {error:#}"))
+    }
+
+    /// Returns when the clients are connected. They write large values if `fault` drops only those.
+    pub(super) fn start_go_clients(
+        &mut self,
+        endpoints: &[Endpoint],
+        fault: &Fault,
+    ) -> Result<GoClients, String> {
+        let filler_bytes =
+            if matches!(fault, Fault::MtuBlackHole(_)) { SMALL_PACKET_BYTES_MAX } else { 0 };
+        let clients = self
+            .complete(self.clients.start_go_clients(endpoints.to_vec(), filler_bytes))
+            .map_err(|error| format!("a healthy member grants no lease: {error:#}"))?;
+        self.run_for(WARM_UP);
+        Ok(clients)
+    }
+
+    fn check_leader_is_replaced(&mut self, leader: MachineId) -> Result<(), String> {
+        trace::count(format!("rule {}", service::BLACK_HOLE_RULE));
+        let is_replaced = |it: &Self| it.cluster.leader().is_some_and(|id| id != leader);
+        if !self.run_until(BLACK_HOLE_LEADER_MAX, is_replaced) {
+            return Err(format!("no other member leads after {BLACK_HOLE_LEADER_MAX:?}"));
         }
         Ok(())
     }
@@ -191,7 +238,7 @@ impl Simulation {
         probes.into_iter().map(observe).collect()
     }
 
-    fn check_voters(&self, members: &[MachineId]) -> Result<(), String> {
+    pub(super) fn check_voters(&self, members: &[MachineId]) -> Result<(), String> {
         for server in members.iter().map(|id| &self.cluster.servers[*id]) {
             if server.with_member(|it| it.node.voters()) != Some(members.len()) {
                 return Err(format!("{} no longer has {} voters", server.label, members.len()));
@@ -212,14 +259,21 @@ impl Simulation {
         Ok(())
     }
 
-    fn times_shed(&self, members: &[MachineId]) -> Result<Vec<u64>, String> {
+    pub(super) fn times_shed(&self, members: &[MachineId]) -> Result<ShedCounts, String> {
         let count = |id: &MachineId| {
             let server = &self.cluster.servers[*id];
-            server
-                .with_member(|it| it.node.times_shed())
-                .ok_or(format!("{} has exited", server.label))
+            let times = server.with_member(|it| it.node.times_shed());
+            Ok((*id, times.ok_or(format!("{} has exited", server.label))?))
         };
         members.iter().map(count).collect()
+    }
+
+    pub(super) fn times_shed_since(&self, before: &ShedCounts) -> Result<ShedCounts, String> {
+        let mut counts = self.times_shed(&Vec::from_iter(before.keys().copied()))?;
+        for (id, times) in &mut counts {
+            *times = times.checked_sub(before[id]).ok_or("a member has restarted")?;
+        }
+        Ok(counts)
     }
 
     fn leader_term(&self) -> Option<u64> {
@@ -227,8 +281,8 @@ impl Simulation {
     }
 
     /// The simulator cannot suspend a task that blocks on a disk, and repairs the disk instead.
-    fn has_ended_early(&self, lasting: &LastingFault) -> bool {
-        let (Fault::HungDisk(ids, _) | Fault::FullDisk(ids, _)) = &lasting.fault else {
+    pub(super) fn has_ended_early(&self, fault: &Fault) -> bool {
+        let (Fault::HungDisk(ids, _) | Fault::FullDisk(ids, _)) = fault else {
             return false;
         };
         let is_repaired =
