@@ -102,9 +102,12 @@ pub struct Options {
     /// Rows of the case `partial-faults`, by any part of their names, such as hung-log or leader; without it all.
     #[arg(long, value_delimiter = ',')]
     pub faults: Vec<String>,
-    /// Seconds that the client writes during each fault of the case `partial-faults`.
+    /// Seconds that each fault of the case `partial-faults` lasts. A fault that recurs gets three times as long.
     #[arg(long, default_value_t = 20, value_parser = clap::value_parser!(u64).range(15..=3600))]
     pub fault_seconds: u64,
+    /// Rows of the case `partial-faults` that run at the same time, each on clusters of its own.
+    #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u8).range(1..=32))]
+    pub fault_jobs: u8,
     /// Seconds measured in each case of the group `greedy`, per server and repeat.
     #[arg(long, default_value_t = 10, value_parser = clap::value_parser!(u64).range(1..=3600))]
     pub greedy_seconds: u64,

@@ -1,4 +1,4 @@
-//! Disks that can be frozen or filled.
+//! Disks that can be frozen, paused or filled.
 
 use std::fs::{self, File};
 use std::io::{self, Read as _};
@@ -20,11 +20,20 @@ const DISK_BYTES: u64 = 512 << 20;
 /// When there is no loop device or no `mkfs.ext4`.
 pub fn mount_ext4(member: &MemberHost, disk: Disk) -> Result<()> {
     let mount_point = member.disk(disk);
-    let image = mount_point.with_extension("image");
-    File::create(&image)?.set_len(DISK_BYTES)?;
-    host::run(member.host.command("mkfs.ext4").args(["-qE", "lazy_journal_init"]).arg(&image))?;
-    let mut mount = member.host.command("mount");
-    host::run(mount.args(["-o", "loop,noinit_itable"]).arg(&image).arg(&mount_point))
+    mount_image(member, &mount_point.with_extension("image"), DISK_BYTES, &mount_point)
+}
+
+/// Puts both disks on one ext4 whose blocks are a file in another ext4, for [`pause_volume`].
+///
+/// # Errors
+/// As [`mount_ext4`].
+pub fn mount_volume(member: &MemberHost) -> Result<()> {
+    let backing = backing_directory(member);
+    fs::create_dir(&backing)?;
+    mount_image(member, &backing.with_extension("image"), 2 * DISK_BYTES, &backing)?;
+    mount_image(member, &backing.join("volume"), DISK_BYTES, &member.directory)?;
+    let disks = [Disk::Log, Disk::Database].map(|disk| member.disk(disk));
+    host::run(member.host.command("mkdir").args(disks))
 }
 
 /// Mounts a new tmpfs, which [`fill`] can shrink.
@@ -42,8 +51,16 @@ pub fn mount_tmpfs(member: &MemberHost, disk: Disk) -> Result<()> {
 /// # Errors
 /// When the disk is not a mount point: `fsfreeze` would freeze the file system around it.
 pub fn freeze(member: &MemberHost, disk: Disk) -> Result<Guard> {
-    let freeze = "mountpoint --quiet . && fsfreeze --freeze .";
-    member.host.guard(&member.disk(disk), freeze, "fsfreeze --unfreeze .")
+    freeze_at(member, &member.disk(disk))
+}
+
+/// Holds the volume's block requests until the guard is dropped. Unlike [`freeze`], this lets a write reach the page
+/// cache, and blocks its fsync.
+///
+/// # Errors
+/// When [`mount_volume`] has not been called.
+pub fn pause_volume(member: &MemberHost) -> Result<Guard> {
+    freeze_at(member, &backing_directory(member))
 }
 
 /// Frees the zeros at the end of each file, as if on a copy-on-write file system, where preallocation reserves nothing.
@@ -77,6 +94,22 @@ pub fn fill(member: &MemberHost, disk: Disk) -> Result<()> {
         Err(error) => Err(error.into()),
         Ok(_) => bail!("{} did not fill up", mount_point.display()),
     }
+}
+
+fn mount_image(member: &MemberHost, image: &Path, bytes: u64, mount_point: &Path) -> Result<()> {
+    File::create(member.host.outside_path(image))?.set_len(bytes)?;
+    host::run(member.host.command("mkfs.ext4").args(["-qE", "lazy_journal_init"]).arg(image))?;
+    let mut mount = member.host.command("mount");
+    host::run(mount.args(["-o", "loop,noinit_itable"]).arg(image).arg(mount_point))
+}
+
+fn freeze_at(member: &MemberHost, mount_point: &Path) -> Result<Guard> {
+    let freeze = "mountpoint --quiet . && fsfreeze --freeze .";
+    member.host.guard(mount_point, freeze, "fsfreeze --unfreeze .")
+}
+
+fn backing_directory(member: &MemberHost) -> PathBuf {
+    member.directory.with_extension("backing")
 }
 
 /// The regular files below `directory`, as the member names them.

@@ -17,7 +17,7 @@ pub const PEER_PORT: u16 = 2380;
 pub struct Lab {
     /// The members' hosts.
     pub members: Vec<MemberHost>,
-    /// Has the bridges of both networks, and runs the client. Member N's peer link ends here as `peerN`.
+    /// Has the bridges of both networks, and runs the clients. Member N's peer link ends here as `peerN`.
     pub switch: Host,
 }
 
@@ -27,7 +27,8 @@ pub struct MemberHost {
     pub number: usize,
     /// The member's namespaces.
     pub host: Host,
-    directory: PathBuf,
+    /// The parent of both disks.
+    pub directory: PathBuf,
 }
 
 impl Lab {

@@ -1,24 +1,13 @@
-//! What the client saw during a fault, and whether that is good enough.
+//! What the clients of one server saw during a fault.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
 use serde::Serialize;
 
-use super::row::{Role, Row};
-use super::writer::{PUTS_PER_S, PutResult};
-use crate::compare::server::ServerKind;
-
-/// No write may fail later than this after the fault began.
-const LAST_FAILURE_MAX_S: f64 = 10.0;
-
-/// An election timeout is random between 1 and 2 s, so two runs of one server differ by this much.
-const ELECTION_SPREAD_S: f64 = 1.0;
-
-/// A member that exits or closes its connections fails the write that it has in flight, if it happens to have one.
-const IN_FLIGHT_WRITES: usize = 1;
+use super::go_client::{Event, EventKind};
+use super::workload::History;
 
 /// The faulty member's response to `/readyz` (etcd: `/health`) at the end of the trial.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
@@ -35,6 +24,20 @@ pub enum Health {
 /// One row on one server.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct TrialResult {
+    /// The puts of the client with all endpoints.
+    #[serde(flatten)]
+    pub puts: PutSummary,
+    /// The puts and gets of each client that ended after the fault began, with an error or a timeout.
+    pub failed_calls: PerClient,
+    /// The leases that each client lost while calls were being started.
+    pub lost_leases: PerClient,
+    /// What the faulty member said about itself.
+    pub health: Health,
+}
+
+/// The puts of one client.
+#[derive(Clone, Debug, PartialEq, Serialize)]
+pub struct PutSummary {
     /// The writes that ended after the fault began.
     pub writes: usize,
     /// Those of `writes` that returned an error or timed out.
@@ -43,49 +46,56 @@ pub struct TrialResult {
     pub last_failure_s: Option<f64>,
     /// The longest time without an acknowledged write.
     pub longest_pause_s: f64,
-    /// What the faulty member said about itself.
-    pub health: Health,
 }
 
-/// One row on all servers.
-#[derive(Clone, Debug, Serialize)]
-pub struct RowResult {
-    /// The row's name.
-    pub row: String,
-    /// Each server's result.
-    pub servers: BTreeMap<ServerKind, TrialResult>,
-    /// Why Quorate fails the row; empty if it passes.
-    pub violations: BTreeSet<Violation>,
-}
-
-/// A reason to fail a row.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Violation {
-    LateFailure,
-    MoreFailuresThanEtcd,
-    LaterFailureThanEtcd,
-    LongerPauseThanEtcd,
+/// A count for each client of a trial.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
+pub struct PerClient {
+    /// The client that knows all members.
+    pub all_endpoints: usize,
+    /// The client that knows only the faulty member.
+    pub faulty_member: usize,
+    /// The clients of the two other members, the higher count first: chance decides which member wins an election.
+    pub other_members: [usize; 2],
 }
 
 impl TrialResult {
-    /// Summarises `puts`, which are in the order in which they ended. The last one started `length` after `began_at`.
+    /// Summarises `history`. `faulty` is the index of the faulty member. The last call started `length` after
+    /// `began_at`.
     ///
     /// # Errors
-    /// When the cluster did not acknowledge a write even before the fault.
+    /// When a client had no put acknowledged even before the fault.
     pub fn new(
         began_at: Instant,
         length: Duration,
-        puts: &[PutResult],
+        history: &History,
+        faulty: usize,
         health: Health,
     ) -> Result<Self> {
-        let (before, during) = puts.split_at(puts.partition_point(|put| put.ended_at < began_at));
-        let has_served = before.iter().any(|put| put.error.is_none());
-        ensure!(has_served, "no write succeeded before the fault");
-        let (mut failed_writes, mut last_failure_s) = (0, None);
+        for events in history.one_endpoint.iter().chain([&history.all_endpoints]) {
+            let mut early_puts = of_kind(events, EventKind::Put).filter(|put| put.at < began_at);
+            ensure!(
+                early_puts.any(|put| put.error.is_none()),
+                "no write succeeded before the fault"
+            );
+        }
+        let ended_at = began_at + length;
+        Ok(Self {
+            puts: PutSummary::new(began_at, length, &history.all_endpoints),
+            failed_calls: PerClient::new(history, faulty, |events| failed_calls(events, began_at)),
+            lost_leases: PerClient::new(history, faulty, |events| lost_leases(events, ended_at)),
+            health,
+        })
+    }
+}
+
+impl PutSummary {
+    fn new(began_at: Instant, length: Duration, events: &[Event]) -> Self {
+        let (mut writes, mut failed_writes, mut last_failure_s) = (0, 0, None);
         let (mut acknowledged_s, mut longest_pause_s) = (0.0, 0.0_f64);
-        for put in during {
-            let ended_s = (put.ended_at - began_at).as_secs_f64();
+        for put in of_kind(events, EventKind::Put).filter(|put| put.at >= began_at) {
+            writes += 1;
+            let ended_s = (put.at - began_at).as_secs_f64();
             // A failure counts too, so that a pause which never ends is measured. After `length` no put starts, so
             // waiting for the last timeouts is not a pause.
             let pause_s = ended_s.min(length.as_secs_f64()) - acknowledged_s;
@@ -97,69 +107,47 @@ impl TrialResult {
                 acknowledged_s = ended_s;
             }
         }
-        Ok(Self { writes: during.len(), failed_writes, last_failure_s, longest_pause_s, health })
+        Self { writes, failed_writes, last_failure_s, longest_pause_s }
     }
 }
 
-impl RowResult {
-    /// Judges Quorate's result by itself and against each etcd's.
-    pub fn new(row: Row, servers: BTreeMap<ServerKind, TrialResult>) -> Self {
-        let mut violations = BTreeSet::new();
-        if let Some(ours) = servers.get(&ServerKind::Ours) {
-            if ours.last_failure_s.is_some_and(|last_s| last_s > LAST_FAILURE_MAX_S) {
-                violations.insert(Violation::LateFailure);
-            }
-            for (_, etcd) in servers.iter().filter(|(kind, _)| kind.is_etcd()) {
-                violations.extend(compare(row.role, ours, etcd));
-            }
-        }
-        Self { row: row.to_string(), servers, violations }
+impl PerClient {
+    fn new(history: &History, faulty: usize, count: impl Fn(&[Event]) -> usize) -> Self {
+        let members = &history.one_endpoint;
+        let [faulty_member, second, third] =
+            [0, 1, 2].map(|offset| count(&members[(faulty + offset) % members.len()]));
+        let other_members = [second.max(third), second.min(third)];
+        Self { all_endpoints: count(&history.all_endpoints), faulty_member, other_members }
+    }
+
+    /// The counts in the order of the fields.
+    pub fn counts(self) -> [usize; 4] {
+        [self.all_endpoints, self.faulty_member, self.other_members[0], self.other_members[1]]
     }
 }
 
-fn compare(role: Role, ours: &TrialResult, etcd: &TrialResult) -> Vec<Violation> {
-    let tolerated_writes = match role {
-        Role::Follower => IN_FLIGHT_WRITES,
-        Role::Leader => (ELECTION_SPREAD_S * f64::from(PUTS_PER_S)) as usize,
-    };
-    let mut violations = Vec::new();
-    if ours.failed_writes > etcd.failed_writes + tolerated_writes {
-        violations.push(Violation::MoreFailuresThanEtcd);
-    }
-    if let (Some(ours_s), Some(etcd_s)) = (ours.last_failure_s, etcd.last_failure_s)
-        && ours_s > etcd_s + ELECTION_SPREAD_S
-    {
-        violations.push(Violation::LaterFailureThanEtcd);
-    }
-    if ours.longest_pause_s > etcd.longest_pause_s + ELECTION_SPREAD_S {
-        violations.push(Violation::LongerPauseThanEtcd);
-    }
-    violations
+fn failed_calls(events: &[Event], began_at: Instant) -> usize {
+    let calls = events.iter().filter(|event| event.kind != EventKind::Lease);
+    calls.filter(|call| call.at >= began_at && call.error.is_some()).count()
 }
 
-/// The head of the table whose lines are [`RowResult`]s.
-pub const TABLE_HEAD: &str = "\
-| Fault | Failed writes | Last failure, s | Longest pause, s | Health of the member | Pass |
-|---|---|---|---|---|---|";
+/// Losses after `ended_at` do not count, because a client with calls in flight runs longer than one without. A client
+/// that never got a lease counts as having lost one.
+fn lost_leases(events: &[Event], ended_at: Instant) -> usize {
+    if of_kind(events, EventKind::Lease).next().is_none() {
+        return 1;
+    }
+    let losses = of_kind(events, EventKind::Lease).filter(|lease| lease.error.is_some());
+    losses.filter(|loss| loss.at <= ended_at).count()
+}
 
-impl fmt::Display for RowResult {
+fn of_kind(events: &[Event], kind: EventKind) -> impl Iterator<Item = &Event> {
+    events.iter().filter(move |event| event.kind == kind)
+}
+
+impl fmt::Display for PerClient {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let cell = |value: fn(&TrialResult) -> String| {
-            self.servers.values().map(value).collect::<Vec<_>>().join(" / ")
-        };
-        let failed = cell(|trial| trial.failed_writes.to_string());
-        let last = cell(|trial| trial.last_failure_s.map_or("-".into(), |s| format!("{s:.1}")));
-        let pause = cell(|trial| format!("{:.1}", trial.longest_pause_s));
-        let health = cell(|trial| trial.health.to_string());
-        write!(out, "| {} | {failed} | {last} | {pause} | {health} | ", self.row)?;
-        if !self.servers.contains_key(&ServerKind::Ours) {
-            return out.write_str("- |");
-        }
-        if self.violations.is_empty() {
-            return out.write_str("yes |");
-        }
-        let reasons: Vec<_> = self.violations.iter().map(Violation::to_string).collect();
-        write!(out, "**no**: {} |", reasons.join(", "))
+        out.write_str(&self.counts().map(|count| count.to_string()).join(", "))
     }
 }
 
@@ -173,46 +161,33 @@ impl fmt::Display for Health {
     }
 }
 
-impl fmt::Display for Violation {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::LateFailure => write!(out, "a failure after {LAST_FAILURE_MAX_S} s"),
-            Self::MoreFailuresThanEtcd => out.write_str("more failures"),
-            Self::LaterFailureThanEtcd => out.write_str("a later failure"),
-            Self::LongerPauseThanEtcd => out.write_str("a longer pause"),
-        }
-    }
-}
-
 #[cfg(test)]
 mod tests {
-    use super::super::row::Fault;
+    use super::EventKind::{Get, Lease, Put};
     use super::*;
 
-    /// The fault begins at second 10, and the last put starts at second 30.
-    fn summarise(ends: &[(u64, bool)]) -> Result<TrialResult> {
+    /// An event's kind, its second, and whether it is a success.
+    type Line = (EventKind, u64, bool);
+
+    /// The fault of the second member begins at second 10, and the last call starts at second 30.
+    fn summarise_all(all_endpoints: &[Line], one_endpoint: [&[Line]; 3]) -> Result<TrialResult> {
         let start = Instant::now();
-        let put = |&(second, is_acknowledged): &(u64, bool)| PutResult {
-            ended_at: start + Duration::from_secs(second),
-            error: (!is_acknowledged).then(|| "timeout".to_owned()),
+        let event = |&(kind, second, is_success): &Line| Event {
+            kind,
+            at: start + Duration::from_secs(second),
+            error: (!is_success).then(|| "timeout".to_owned()),
         };
-        let puts: Vec<_> = ends.iter().map(put).collect();
-        TrialResult::new(
-            start + Duration::from_secs(10),
-            Duration::from_secs(20),
-            &puts,
-            Health::Exited,
-        )
+        let events = |lines: &[Line]| lines.iter().map(event).collect::<Vec<_>>();
+        let one_endpoint = one_endpoint.map(events).to_vec();
+        let history = History { all_endpoints: events(all_endpoints), one_endpoint };
+        let began_at = start + Duration::from_secs(10);
+        TrialResult::new(began_at, Duration::from_secs(20), &history, 1, Health::Exited)
     }
 
-    fn trial(failed_writes: usize, last_failure_s: Option<f64>, pause_s: f64) -> TrialResult {
-        let (writes, health) = (400, Health::Status(503));
-        TrialResult { writes, failed_writes, last_failure_s, longest_pause_s: pause_s, health }
-    }
-
-    fn judge(role: Role, ours: TrialResult, etcd: TrialResult) -> RowResult {
-        let servers = [(ServerKind::Ours, ours), (ServerKind::Etcd35, etcd)];
-        RowResult::new(Row { fault: Fault::CutOff, role }, servers.into())
+    fn summarise(ends: &[(u64, bool)]) -> Result<PutSummary> {
+        let puts: Vec<_> =
+            ends.iter().map(|&(second, is_success)| (Put, second, is_success)).collect();
+        Ok(summarise_all(&puts, [&[(Put, 1, true)]; 3])?.puts)
     }
 
     #[test]
@@ -242,34 +217,32 @@ mod tests {
     }
 
     #[test]
-    fn a_late_failure_fails_the_row_even_if_etcd_is_worse() {
-        let etcd = trial(133, Some(25.0), 5.0);
-        assert!(
-            judge(Role::Follower, trial(1, Some(9.9), 0.1), etcd.clone()).violations.is_empty()
-        );
-        assert_eq!(
-            judge(Role::Follower, trial(1, Some(10.1), 0.1), etcd).to_string(),
-            "| cut-off-follower | 1 / 133 | 10.1 / 25.0 | 0.1 / 5.0 | 503 / 503 | **no**: a failure after 10 s |"
-        );
+    fn failed_calls_are_counted_by_the_role_of_the_member() {
+        let served = (Put, 1, true);
+        let result = summarise_all(
+            &[served, (Get, 9, false), (Get, 11, false), (Lease, 20, false)],
+            [
+                &[served, (Put, 11, false), (Get, 35, false)],
+                &[served, (Put, 11, false), (Put, 12, false), (Put, 13, false)],
+                &[served, (Put, 11, true)],
+            ],
+        )
+        .unwrap();
+        assert_eq!(result.failed_calls.counts(), [1, 3, 2, 0]);
+        assert_eq!(result.puts.failed_writes, 0);
     }
 
     #[test]
-    fn each_measure_is_compared_with_etcd() {
-        use Violation::{LaterFailureThanEtcd, LongerPauseThanEtcd, MoreFailuresThanEtcd};
-        let violations = |role, ours| judge(role, ours, trial(2, Some(1.0), 1.0)).violations;
-        assert_eq!(violations(Role::Follower, trial(3, Some(1.9), 1.9)), [].into());
-        assert_eq!(
-            violations(Role::Follower, trial(4, Some(1.0), 1.0)),
-            [MoreFailuresThanEtcd].into()
+    fn a_lease_is_lost_if_it_ends_during_the_fault_or_is_never_granted() {
+        let (served, granted) = ((Put, 1, true), (Lease, 1, true));
+        let result = summarise_all(
+            &[served, granted, (Lease, 31, false)],
+            [
+                &[served, granted],
+                &[served, granted, (Lease, 12, false), (Lease, 13, true), (Lease, 29, false)],
+                &[served],
+            ],
         );
-        assert_eq!(
-            violations(Role::Leader, trial(22, Some(2.1), 1.0)),
-            [LaterFailureThanEtcd].into()
-        );
-        assert_eq!(
-            violations(Role::Leader, trial(23, Some(1.0), 1.0)),
-            [MoreFailuresThanEtcd].into()
-        );
-        assert_eq!(violations(Role::Leader, trial(0, None, 2.1)), [LongerPauseThanEtcd].into());
+        assert_eq!(result.unwrap().lost_leases.counts(), [0, 2, 1, 0]);
     }
 }

@@ -1,6 +1,18 @@
 //! The rows of the case: which fault hits which member.
 
 use std::fmt;
+use std::time::Duration;
+
+/// A fault that recurs begins this often.
+pub const RECURRENCE_PERIOD: Duration = Duration::from_secs(15);
+
+/// The row of a fault that recurs lasts this many times `--fault-seconds`.
+const RECURRING_LENGTH_FACTOR: u32 = 3;
+
+const VALUE_BYTES: usize = 256;
+
+/// A value that fills two packets and part of a third.
+const LARGE_VALUE_BYTES: usize = 4000;
 
 /// One of a member's two disks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -21,7 +33,7 @@ impl Disk {
     }
 }
 
-/// A fault that lasts until the row ends. Network faults affect only the traffic between members.
+/// A fault that lasts or recurs until the row ends. Network faults affect only the traffic between members.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fault {
     /// Every write to the disk blocks.
@@ -44,6 +56,42 @@ pub enum Fault {
     IdleFirewall,
     /// The member's process is stopped most of the time.
     LittleCpu,
+    /// The block device below both disks pauses again and again, as a SAN or a cloud volume does.
+    PausingVolume,
+    /// All packets between all members are lost for some seconds, again and again.
+    BlinkingNetwork,
+    /// The member's link loses the packets of full size, as after a wrong MTU. Small packets pass.
+    MtuBlackHole,
+    /// The member's link loses packets at random.
+    LossyLink,
+}
+
+impl Fault {
+    /// How long the clients make calls during the fault.
+    pub fn length(self, fault_seconds: u64) -> Duration {
+        let length = Duration::from_secs(fault_seconds);
+        if self.recurs() { length * RECURRING_LENGTH_FACTOR } else { length }
+    }
+
+    /// How often the fault begins within `length`.
+    pub fn episodes(self, length: Duration) -> u32 {
+        if self.recurs() { length.div_duration_f64(RECURRENCE_PERIOD).ceil() as u32 } else { 1 }
+    }
+
+    /// The size of each put's value.
+    pub fn value_bytes(self) -> usize {
+        if self == Self::MtuBlackHole { LARGE_VALUE_BYTES } else { VALUE_BYTES }
+    }
+
+    /// Whether the puts of the client with all endpoints have limits of their own, on failures and pauses. These limits
+    /// assume a fault that takes effect once, at a known time: not again later, and not packet by packet.
+    pub fn has_put_limits(self) -> bool {
+        !self.recurs() && !matches!(self, Self::MtuBlackHole | Self::LossyLink)
+    }
+
+    fn recurs(self) -> bool {
+        matches!(self, Self::PausingVolume | Self::BlinkingNetwork)
+    }
 }
 
 /// The faulty member's role when the fault begins.
@@ -77,10 +125,12 @@ fn all() -> Vec<Row> {
     }
     faults.extend([Fault::NoInbound, Fault::NoOutbound, Fault::CutOff, Fault::SlowLink]);
     faults.extend([Fault::LittleCpu, Fault::DeadConnections]);
+    faults.extend([Fault::MtuBlackHole, Fault::LossyLink, Fault::PausingVolume]);
     let mut rows = Vec::new();
     for fault in faults {
         rows.extend([Role::Follower, Role::Leader].map(|role| Row { fault, role }));
     }
+    rows.push(Row { fault: Fault::BlinkingNetwork, role: Role::Leader });
     rows.push(Row { fault: Fault::IdleFirewall, role: Role::Follower });
     rows
 }
@@ -98,6 +148,10 @@ impl fmt::Display for Row {
             Fault::DeadConnections => out.write_str("dead-connections"),
             Fault::IdleFirewall => out.write_str("idle-firewall"),
             Fault::LittleCpu => out.write_str("little-cpu"),
+            Fault::PausingVolume => out.write_str("pausing-volume"),
+            Fault::BlinkingNetwork => out.write_str("blinking-network"),
+            Fault::MtuBlackHole => out.write_str("mtu-black-hole"),
+            Fault::LossyLink => out.write_str("lossy-link"),
         }?;
         match self.role {
             Role::Follower => out.write_str("-follower"),
