@@ -25,15 +25,13 @@ struct CachedPassword {
 
 impl Default for PasswordCache {
     fn default() -> Self {
-        let mut key = Zeroizing::new([0; 32]);
-        rand::rng().fill_bytes(key.as_mut());
-        Self { key: hmac::Key::new(hmac::HMAC_SHA256, key.as_ref()), users: HashMap::new() }
+        Self { key: random_key(), users: HashMap::new() }
     }
 }
 
 impl PasswordCache {
     /// Whether this password was verified against this hash before. On a miss the caller must still run
-    /// bcrypt, so the cache does not make guessing cheaper.
+    /// bcrypt, so that a rejection takes as long for a cached user as for any other.
     pub(super) fn knows(&mut self, user: &str, hash: &str, password: &Password) -> bool {
         match self.users.get(user) {
             None => false,
@@ -59,6 +57,13 @@ impl PasswordCache {
         let digest = hmac::sign(&self.key, &message(hash, password));
         self.users.insert(user.into(), CachedPassword { hash: hash.into(), digest });
     }
+}
+
+/// An HMAC key that exists only in this process.
+pub(super) fn random_key() -> hmac::Key {
+    let mut key = Zeroizing::new([0; 32]);
+    rand::rng().fill_bytes(key.as_mut());
+    hmac::Key::new(hmac::HMAC_SHA256, key.as_ref())
 }
 
 fn message(hash: &str, password: &Password) -> Zeroizing<Vec<u8>> {

@@ -28,10 +28,8 @@ impl BasicLogin {
             Self::User(name, password) => {
                 let user = User::find(member, name);
                 let hash = user.as_ref().map(|user| user.password.as_str());
-                // v3 may have a user of the same name, with another password.
-                let known_as = format!("v2 {name}");
                 let passwords = &member.authenticator.passwords;
-                let is_valid = passwords.verify_password(&known_as, hash, password.clone()).await;
+                let is_valid = passwords.verify_v2_password(name, hash, password.clone()).await;
                 if is_valid == Ok(true) { user } else { None }
             }
         }
