@@ -9,7 +9,7 @@ use tokio::net::{TcpListener, TcpSocket};
 use crate::tcp::keep_alive;
 
 /// Connections that the kernel queues until they are accepted.
-const BACKLOG: u32 = 1024;
+pub(crate) const BACKLOG: u32 = 1024;
 
 /// Listens on an address. As in etcd, `0.0.0.0` and `[::]` both mean all IPv4 and IPv6 addresses,
 /// or all IPv4 addresses on a host without IPv6. IPv4 clients of such a socket have IPv4-mapped

@@ -6,6 +6,8 @@ use std::task::{Context, Poll, ready};
 
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, ReadBuf};
 
+use crate::admission::ConnectionSlot;
+
 /// HTTP/2 with prior knowledge opens with these bytes (RFC 9113, section 3.4); no HTTP/1 request does. Detection also
 /// waits for the first frame header, so a client that sends only part of this still counts as silent.
 const PREFACE: &[u8; 24] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
@@ -31,12 +33,12 @@ pub struct Rewind<S> {
     stream: S,
     /// The connection's share of the open files. Kept with the socket, because a WebSocket outlives
     /// the task that accepted it.
-    slot: Option<tokio::sync::OwnedSemaphorePermit>,
+    slot: Option<ConnectionSlot>,
 }
 
 impl<S> Rewind<S> {
-    /// Keeps `slot` until the stream is closed.
-    pub fn hold(&mut self, slot: tokio::sync::OwnedSemaphorePermit) {
+    /// Keeps `slot` until the stream is closed. After an eviction, reads and writes fail instead of waiting.
+    pub fn hold(&mut self, slot: ConnectionSlot) {
         self.slot = Some(slot);
     }
 
@@ -48,6 +50,19 @@ impl<S> Rewind<S> {
     /// The underlying stream.
     pub fn inner(&self) -> &S {
         &self.stream
+    }
+
+    fn unless_evicted<T>(
+        &self,
+        polled: Poll<io::Result<T>>,
+        context: &Context<'_>,
+    ) -> Poll<io::Result<T>> {
+        match (polled, &self.slot) {
+            (Poll::Pending, Some(slot)) => {
+                slot.poll_evicted(context).map(|()| Err(io::ErrorKind::ConnectionAborted.into()))
+            }
+            (polled, _) => polled,
+        }
     }
 }
 
@@ -126,7 +141,8 @@ impl<S: AsyncRead + Unpin> AsyncRead for Rewind<S> {
     ) -> Poll<io::Result<()>> {
         if self.seen_at == self.seen_end {
             if self.ahead.is_empty() {
-                return Pin::new(&mut self.stream).poll_read(context, buffer);
+                let polled = Pin::new(&mut self.stream).poll_read(context, buffer);
+                return self.unless_evicted(polled, context);
             }
             let count = buffer.remaining().min(self.ahead.len());
             buffer.put_slice(self.ahead.drain(..count).as_slice());
@@ -145,11 +161,13 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for Rewind<S> {
         context: &mut Context<'_>,
         bytes: &[u8],
     ) -> Poll<io::Result<usize>> {
-        Pin::new(&mut self.stream).poll_write(context, bytes)
+        let polled = Pin::new(&mut self.stream).poll_write(context, bytes);
+        self.unless_evicted(polled, context)
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.stream).poll_flush(context)
+        let polled = Pin::new(&mut self.stream).poll_flush(context);
+        self.unless_evicted(polled, context)
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
@@ -162,7 +180,8 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for Rewind<S> {
         context: &mut Context<'_>,
         slices: &[io::IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
-        Pin::new(&mut self.stream).poll_write_vectored(context, slices)
+        let polled = Pin::new(&mut self.stream).poll_write_vectored(context, slices);
+        self.unless_evicted(polled, context)
     }
 
     fn is_write_vectored(&self) -> bool {

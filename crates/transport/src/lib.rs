@@ -3,6 +3,7 @@
 //! Requests go to a [`listener::Service`]; this crate does not depend on the member's internals.
 
 mod activity;
+pub mod admission;
 pub mod backlog;
 mod bind;
 pub mod cadence;

@@ -7,10 +7,11 @@ use std::time::Duration;
 use http::{Request, Response, Version};
 use hyper::body::Incoming;
 use tls::{AcceptPolicy, AcceptedConnection, HandshakeSlot, HandshakeSlots};
-use tokio::sync::{OwnedSemaphorePermit, mpsc, watch};
+use tokio::sync::{mpsc, watch};
 use tokio::time::Instant;
 
 use super::activity::{Activity, Call, CallBody};
+use super::admission::{Admission, ConnectionSlot};
 pub use super::bind::{bind, bind_one_family};
 use super::cadence::IS_BACK_TO_BACK;
 use super::detect::{Protocol, Rewind, recognize};
@@ -34,9 +35,6 @@ pub const HEADERS_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long responses in progress may take after the member stops, before their connections are closed. The process can
 /// outlive the member, so process exit cannot be relied on to close them.
 pub const DRAIN_MAX: Duration = Duration::from_secs(2);
-
-/// Shortest time between two warnings of a listener that the connection limit is reached.
-const FULL_WARNING_PAUSE: Duration = Duration::from_secs(60);
 
 /// A pause after a failed accept, so that running out of descriptors does not become a busy loop.
 pub(super) const ACCEPT_RETRY: Duration = Duration::from_millis(100);
@@ -143,19 +141,23 @@ impl<S: Service> Acceptor<S> {
             host::task::spawn(self.clone().adopt_all(held, port));
         }
         let handshake = Handshake { door, names_users, port };
-        let mut warned_at = None;
+        let mut admission = Admission::new(self.slots.clone(), port, socket.address());
         loop {
-            let accept =
-                async { (slot(&self.slots, port, &mut warned_at).await, socket.accept().await) };
-            let (permit, accepted) = tokio::select! {
+            let accept = async {
+                let stream = socket.accept().await?;
+                let slot = admission.admit_socket(&stream).await;
+                std::io::Result::Ok(slot.map(|slot| (stream, slot)))
+            };
+            let accepted = tokio::select! {
                 accepted = accept => accepted,
                 _ = self.stop.wait_for(|stop| *stop) => return,
             };
             match accepted {
-                Ok(stream) => {
+                Ok(Some((stream, slot))) => {
                     let opening = self.openings.enter().await;
-                    self.spawn(stream, handshake.clone(), opening, permit);
+                    self.spawn(stream, handshake.clone(), opening, slot);
                 }
+                Ok(None) => {}
                 Err(error) => {
                     tracing::warn!(%error, "cannot accept a connection");
                     tokio::time::sleep(ACCEPT_RETRY).await;
@@ -181,8 +183,18 @@ impl<S: Service> Acceptor<S> {
     /// Serves a connection that was opened elsewhere. It stays on the calling thread, because a TLS stream cannot be
     /// moved to another runtime.
     pub(super) async fn adopt(&self, mut opened: DetectedConnection, port: Port) {
-        opened.stream.hold(slot(&self.slots, port, &mut None).await);
-        host::task::spawn(self.clone().serve(opened, port));
+        let mut admission = Admission::new(self.slots.clone(), port, None);
+        let Some(slot) = admission.admit(opened.connection.address).await else { return };
+        let evicted = slot.evicted();
+        opened.stream.hold(slot);
+        let serving = self.clone().serve(opened, port);
+        host::task::spawn(async move {
+            tokio::select! {
+                biased;
+                () = serving => {}
+                () = evicted => {}
+            }
+        });
     }
 
     fn spawn(
@@ -190,7 +202,7 @@ impl<S: Service> Acceptor<S> {
         stream: Socket,
         handshake: Handshake,
         opening: HandshakeSlot,
-        permit: OwnedSemaphorePermit,
+        slot: ConnectionSlot,
     ) {
         let this = self.clone();
         self.threads.spawn(stream, move |stream| async move {
@@ -198,10 +210,17 @@ impl<S: Service> Acceptor<S> {
             // A future is as large as its largest state, and most connections are idle, so steps that run at most once
             // are boxed.
             let opening = opening.wait_for(Box::pin(handshake.open(stream)));
-            // Failed client connections are counted in metrics, not logged.
-            if let Some(Some(mut opened)) = opening.await {
-                opened.stream.hold(permit);
-                this.serve(opened, port).await;
+            let evicted = slot.evicted();
+            tokio::select! {
+                biased;
+                () = async {
+                    // Failed client connections are counted in metrics, not logged.
+                    if let Some(Some(mut opened)) = opening.await {
+                        opened.stream.hold(slot);
+                        this.serve(opened, port).await;
+                    }
+                } => {}
+                () = evicted => {}
             }
         });
     }
@@ -250,26 +269,6 @@ async fn withhold_settings(stream: &mut Rewind<tls::Stream<Socket>>) -> Option<I
         Ok(()) => None,
         Err(_) => Some(Instant::now() + READY_FOR),
     }
-}
-
-/// Waits until another connection may be opened. Meanwhile clients wait in the kernel's queue.
-async fn slot(slots: &Slots, port: Port, warned_at: &mut Option<Instant>) -> OwnedSemaphorePermit {
-    let Slots { clients, probes, .. } = slots;
-    let is_full = clients.permits.available_permits() == 0 && port != Port::Metrics;
-    if is_full && warned_at.is_none_or(|at| at.elapsed() >= FULL_WARNING_PAUSE) {
-        *warned_at = Some(Instant::now());
-        tracing::warn!(
-            connections_max = clients.size,
-            "client connection limit reached, new connections wait; \
-             to allow more (up to 50000), raise the hard limit of open files (LimitNOFILE)"
-        );
-    }
-    let permit = tokio::select! {
-        biased;
-        permit = probes.permits.clone().acquire_owned(), if port == Port::Metrics => permit,
-        permit = clients.permits.clone().acquire_owned() => permit,
-    };
-    permit.expect("the semaphores are never closed")
 }
 
 /// The steps that a connection goes through before its first request.

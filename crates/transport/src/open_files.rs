@@ -6,6 +6,8 @@ use std::sync::{Arc, OnceLock};
 use rustix::process::{Resource, getrlimit, setrlimit};
 use tokio::sync::Semaphore;
 
+use crate::admission::Holders;
+
 /// Client connections at once, whatever the limit; further ones wait in the kernel's queue.
 pub const CLIENTS_MAX: usize = 50_000;
 
@@ -18,7 +20,7 @@ const PROBES_MIN: usize = 4;
 const PROBES_MAX: usize = 64;
 
 /// Descriptors of a member that are not incoming connections: log segments, database files,
-/// snapshots, outgoing peer connections, listeners, the admin socket.
+/// snapshots, outgoing peer connections, listeners and the one connection that waits at each, the admin socket.
 const MEMBER_FILES_MIN: usize = 160;
 const MEMBER_FILES_MAX: usize = 1024;
 
@@ -46,6 +48,8 @@ pub struct Pool {
 pub struct Slots {
     /// Connection slots for clients.
     pub clients: Pool,
+    /// The addresses that hold the slots of `clients`.
+    pub(crate) holders: Arc<Holders>,
     /// Connection slots for the metrics addresses, in addition to `clients`.
     pub probes: Pool,
     /// Connection slots for peers.
@@ -94,10 +98,11 @@ impl Slots {
         Self::new(pairs.max(limit / 8), PROBES_MIN, PEERS_MIN)
     }
 
-    fn new(clients: usize, probes: usize, peers: usize) -> Self {
+    pub(crate) fn new(clients: usize, probes: usize, peers: usize) -> Self {
         let pool = |size| Pool { permits: Arc::new(Semaphore::new(size)), size };
         Self {
             clients: pool(clients.clamp(1, CLIENTS_MAX)),
+            holders: Arc::default(),
             probes: pool(probes),
             peers: pool(peers),
         }
@@ -123,7 +128,7 @@ mod tests {
     #[test]
     fn connections_leave_descriptors_for_the_log_and_the_database() {
         for limit in [256, 1024, 4096, 65_536, usize::MAX] {
-            let Slots { clients, probes, peers } = Slots::for_member(limit, 2);
+            let Slots { clients, probes, peers, .. } = Slots::for_member(limit, 2);
             assert!(clients.size + probes.size + peers.size + MEMBER_FILES_MIN <= limit, "{limit}");
             assert!(2 * Slots::for_proxy(limit, 2).clients.size + PROXY_FILES <= limit, "{limit}");
         }

@@ -2,17 +2,17 @@
 
 use quorate_tests::{Client, Process, Server, Suite, cases, eventually, pb};
 use tokio::io::AsyncWriteExt;
-use tokio::net::TcpStream;
+use tokio::net::TcpSocket;
 
 use crate::command_line::place::MemberSetup;
 
 const HARD_LIMIT: usize = 256;
 
 pub fn add(suite: &mut Suite) {
-    cases!(suite.on_ours(None), idle_clients_leave_descriptors_for_the_log);
+    cases!(suite.on_ours(None), leaked_connections_keep_out_neither_the_log_nor_other_clients);
 }
 
-async fn idle_clients_leave_descriptors_for_the_log(server: Server) {
+async fn leaked_connections_keep_out_neither_the_log_nor_other_clients(server: Server) {
     let place = MemberSetup::new();
     let limited = format!("ulimit -Sn 100 && ulimit -Hn {HARD_LIMIT} && exec \"$0\" \"$@\"");
     let mut command = Process::command("sh");
@@ -33,7 +33,10 @@ async fn idle_clients_leave_descriptors_for_the_log(server: Server) {
 
     let mut idle = Vec::new();
     for _ in 0..HARD_LIMIT {
-        let mut stream = TcpStream::connect(place.client.address()).await.unwrap();
+        let socket = TcpSocket::new_v4().unwrap();
+        socket.bind(([127, 0, 0, 66], 0).into()).unwrap();
+        let member_address = place.client.address().parse().unwrap();
+        let mut stream = socket.connect(member_address).await.unwrap();
         stream.write_all(b"GET /version HTTP/1.1\r\nHost: member\r\n\r\n").await.unwrap();
         idle.push(stream);
     }
@@ -43,8 +46,9 @@ async fn idle_clients_leave_descriptors_for_the_log(server: Server) {
     for _ in 0..6 {
         put(1_000_000).await.unwrap();
     }
-    drop(idle);
+    assert!(member.log().contains("127.0.0.66"), "the warning names the address");
     let new_member = Client::new(&place.client.url());
     let read = pb::RangeRequest { key: "b".into(), ..Default::default() };
     eventually("new clients are served", async || new_member.range(read.clone()).await.ok()).await;
+    drop(idle);
 }

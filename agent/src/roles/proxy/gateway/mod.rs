@@ -11,6 +11,10 @@ use anyhow::{Context, bail};
 use tokio::io::copy_bidirectional;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::runtime::Builder;
+use transport::admission::Admission;
+use transport::listener::Port;
+use transport::open_files;
+use transport::socket::Socket;
 
 #[cfg(test)]
 pub(crate) use self::command::definition;
@@ -72,16 +76,21 @@ impl Endpoint for Address {
 }
 
 async fn serve(listener: TcpListener, members: Arc<Members<Address>>) {
-    let room = transport::open_files::slots().clients.permits;
+    let mut admission =
+        Admission::new(open_files::slots(), Port::Clients, listener.local_addr().ok());
     loop {
-        let Ok(place) = room.clone().acquire_owned().await else { return };
         match listener.accept().await {
             Ok((client, _)) => {
+                let client = Socket::Tcp(client);
+                let Some(slot) = admission.admit_socket(&client).await else { continue };
                 let members = members.clone();
                 host::task::spawn(async move {
-                    // The client and the member handle a broken connection themselves.
-                    let _ = forward(client, &members).await;
-                    drop(place);
+                    tokio::select! {
+                        // The client and the member handle a broken connection themselves.
+                        _ = forward(client, &members) => {}
+                        () = slot.evicted() => {}
+                    }
+                    drop(slot);
                 });
             }
             Err(error) => {
@@ -93,8 +102,8 @@ async fn serve(listener: TcpListener, members: Arc<Members<Address>>) {
 }
 
 /// Copies bytes in both directions until both sides close. Closes the client if no member is reachable.
-async fn forward(mut client: TcpStream, members: &Arc<Members<Address>>) -> io::Result<()> {
-    client.set_nodelay(true)?;
+async fn forward(mut client: Socket, members: &Arc<Members<Address>>) -> io::Result<()> {
+    client.set_nodelay()?;
     let Some(mut member) = connect(members).await else { return Ok(()) };
     copy_bidirectional(&mut client, &mut member).await.map(drop)
 }
