@@ -175,6 +175,35 @@ async fn joint_configuration_of_an_earlier_leader_is_completed() {
     until("the removal", || other.node.voters() == 2 && other.node.tombstones().len() == 1).await;
 }
 
+/// Regression: the check counted the voter that the joint configuration was about to remove.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn removal_during_a_joint_configuration_keeps_a_quorum() {
+    let (_, mut members) = cluster(4, 100_000, 100_000).await;
+    introduce(&members).await;
+    let leading = leader(&members).await;
+    members.swap(0, leading);
+    let [leading, dead, sound, leaving] = [0, 1, 2, 3].map(|at| &members[at].node);
+    let controller = controller(leading);
+    let alone = controller.changing.lock().await;
+    dead.kill().await;
+    // The lock is fair, so the removal gets it before the task that completes a joint configuration.
+    let mut removal = std::pin::pin!(leading.member_remove(sound.member_id()));
+    assert!(futures::poll!(&mut removal).is_pending());
+    let known = controller.shared.membership();
+    let old: std::collections::BTreeSet<u64> = known.voter_ids().collect();
+    let new = old.iter().copied().filter(|id| *id != leaving.member_id().0).collect();
+    let nodes: std::collections::BTreeMap<_, _> =
+        known.nodes().map(|(id, peer)| (*id, peer.clone())).collect();
+    let joint =
+        crate::model::types::Membership::new(vec![old, new], nodes).expect("voters have nodes");
+    let appending =
+        controller.shared.raft.append_membership(joint, openraft::EntryPayload::Blank, []);
+    appending.await.expect("both quorums");
+    drop(alone);
+    assert_eq!(removal.await, Err(api::Error::Unhealthy));
+    put(leading, "k", "v").await;
+}
+
 async fn finishes(after: CrashAfter) {
     let scene = Fixture::new().await;
     let (operation, lost) = (scene.operation(JOINING_INCARNATION), scene.lost);

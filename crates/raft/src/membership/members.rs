@@ -99,6 +99,10 @@ impl Controller {
     /// Boxed for the same reason as [`crate::Node::start`].
     fn change(&self, method: Method, payload: Bytes) -> BoxFuture<'_, Result<Bytes, Error>> {
         Box::pin(async move {
+            // Each check counts the voters after the change, which a joint configuration leaves open.
+            if self.shared.membership().get_joint_config().len() > 1 {
+                self.settle().await?;
+            }
             match method {
                 Method::Add => self.add(decode(payload)?).await,
                 Method::Remove => self.remove(decode(payload)?).await,
