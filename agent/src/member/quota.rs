@@ -132,8 +132,9 @@ pub async fn admit(member: &Member, op: &Op) -> Result<(), Error> {
     if !member.disk_has_space() {
         // Log now, not at the next periodic check: the operator will look for the cause of this error.
         member.note_disk_space(false);
-        // The client would not repeat the write, and the follower gets the entry whoever proposes it.
-        if !member.node.another_voter_serves() {
+        // The client would not repeat the write, and the follower gets the entry whoever proposes it. Once the
+        // follower lags, the client would not learn the outcome.
+        if !member.node.another_voter_serves() || member.node.condition().is_lagging {
             return Err(Error::NoSpace);
         }
     }

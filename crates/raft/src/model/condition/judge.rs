@@ -32,6 +32,11 @@ pub(crate) struct Judge {
     applied_by_peers: DelayedIndex,
     last_index: DelayedIndex,
     knows_leader: Streak,
+    /// The latest leader, also after it has fallen silent.
+    last_leader: Option<u64>,
+    /// Another member leads and serves, and does not commit promptly; and when that had last gone on for a while.
+    leader_is_late: Streak,
+    leader_was_late_at: Option<Instant>,
     /// How long this member has run without a responsive leader.
     leaderless_for: Duration,
 
@@ -91,6 +96,9 @@ impl Judge {
             applied_by_peers: DelayedIndex::default(),
             last_index: DelayedIndex::default(),
             knows_leader: Streak::default(),
+            last_leader: None,
+            leader_is_late: Streak::default(),
+            leader_was_late_at: None,
             leaderless_for: Duration::ZERO,
             uncommitted: Uncommitted::default(),
             blocking_for: Duration::ZERO,
@@ -110,7 +118,9 @@ impl Judge {
         self.judge_contact(now, pause, sample, &mut condition);
 
         self.measure_blocking(now, pause, sample);
-        let handover = self.judge_leadership(now, sample);
+        // A prompt member has applied this index.
+        let due = self.last_index.note(now, sample.last_index, self.limits.prompt_commit);
+        let handover = self.judge_leadership(now, sample, due);
         let under_way =
             self.handover.as_ref().filter(|it| now - it.at < self.limits.handover_takes);
         let is_draining = under_way.is_some_and(|it| it.drains);
@@ -123,7 +133,6 @@ impl Judge {
             && !is_sick
             && shedding == Shedding::Off
             && leader_has_write_quorum(sample, condition);
-        let due = self.last_index.note(now, sample.last_index, self.limits.prompt_commit);
         condition.commits_promptly = sample.is_leader && condition.serves && sample.applied >= due;
 
         let is_not_stalled = |peer: &Peer| !peer.reports(|it| it.is_log_stalled);
@@ -153,6 +162,12 @@ impl Judge {
             }
         }
         self.knows_leader.note(now, sample.leader.is_some());
+        self.last_leader = sample.leader.or(self.last_leader);
+        let is_late = |leader: &Peer| leader.reports(|it| it.serves && !it.commits_promptly);
+        self.leader_is_late.note(now, sample.leading_peer().is_some_and(is_late));
+        if self.leader_is_late.has_lasted(now, self.limits.prompt_commit) {
+            self.leader_was_late_at = Some(now);
+        }
         self.peers.retain(|id, _| sample.peer(*id).is_some());
         for peer in &sample.peers {
             self.peers.entry(peer.id).or_default().note(now, peer);
@@ -189,7 +204,7 @@ impl Judge {
         sample: &Sample,
         condition: &mut Condition,
     ) {
-        // Every peer seems silent in the first sample after this process was suspended.
+        // This reads the previous sample's result, because every peer seems silent in the first one after a suspension.
         let is_isolated = !self.leaderless_for.is_zero() && silent_voters_are_a_quorum(sample);
         if has_responsive_leader(sample) {
             self.leaderless_for = Duration::ZERO;
@@ -262,11 +277,11 @@ impl Judge {
 
     /// Returns the order to transfer leadership, at most one in each `handover_pause`. A leader with very slow fsyncs
     /// first steers its clients away, because it will be slow to follow its successor.
-    fn judge_leadership(&mut self, now: Instant, sample: &Sample) -> Option<Handover> {
+    fn judge_leadership(&mut self, now: Instant, sample: &Sample, due: u64) -> Option<Handover> {
         let may_begin = sample.is_leader
             && !sample.peers.is_empty()
             && self.handover.as_ref().is_none_or(|it| now - it.at >= self.limits.handover_pause);
-        if may_begin && let Some(order) = self.reason_to_hand_over(now, sample) {
+        if may_begin && let Some(order) = self.reason_to_hand_over(now, sample, due) {
             let drains = self.may_shed && self.latest_sync >= self.limits.drain_above_sync;
             let cause = order.cause;
             self.handover = Some(StartedHandover { at: now, cause, drains, order: Some(order) });
@@ -278,13 +293,15 @@ impl Judge {
         started.order.take()
     }
 
-    fn reason_to_hand_over(&self, now: Instant, sample: &Sample) -> Option<Handover> {
+    fn reason_to_hand_over(&self, now: Instant, sample: &Sample, due: u64) -> Option<Handover> {
         if self.log.time() >= self.limits.stalled_leader_after {
             // Any other voter does better, unless it has the same fault.
             let unfit = peers_that(sample, |peer| peer.reports(|it| it.is_log_stalled));
             return Some(Handover { cause: HandoverCause::StalledLog, unfit });
         }
-        if self.blocking_for >= self.limits.blocking_leader_after {
+        let predecessor_did_no_better =
+            self.leader_was_late_at.is_some_and(|at| now - at < self.limits.same_fault_within);
+        if self.blocking_for >= self.limits.blocking_leader_after && !predecessor_did_no_better {
             let unfit = peers_that(sample, |peer| peer.reports(Condition::is_impaired));
             return Some(Handover { cause: HandoverCause::BlockedCommits, unfit });
         }
@@ -293,8 +310,9 @@ impl Judge {
             return None;
         }
         let unfit = peers_that(sample, |peer| {
-            let is_fast = matches!(peer.log_speed(), Some(LogSpeed::Fast) | None);
-            !is_fast || !peer.responds() || peer.reports(Condition::is_impaired)
+            let is_fast = peer.log_speed() == Some(LogSpeed::Fast);
+            let has_caught_up = peer.report.is_some_and(|report| report.applied >= due);
+            !(is_fast && has_caught_up && peer.reports(|it| !it.is_impaired()))
         });
         if unfit.len() == sample.peers.len() {
             return None;
@@ -303,7 +321,7 @@ impl Judge {
     }
 
     /// A sick member steers new calls to the others. It also ends its streams once it has been behind or leaderless for
-    /// a while, and another voter is known to serve. A stalled or full disk alone ends no stream.
+    /// a while, and another voter is known to serve. A stalled or full disk ends no stream while entries are applied.
     fn judge_shedding(
         &mut self,
         now: Instant,
@@ -364,15 +382,16 @@ impl Judge {
     /// A bad link has two ends. It is this member's if another follower has served steadily, or if the leader has, and no
     /// other follower has the same trouble.
     fn is_own_link_at_fault(&self, now: Instant, sample: &Sample) -> bool {
+        // A release that reports no condition gets the benefit of the doubt.
         let is_steady = |peer: &Peer| {
             peer.state == PeerState::Responds
                 || self.peers[&peer.id].serves.has_lasted(now, self.limits.steady_after)
         };
-        let mut followers = sample.peers.iter().filter(|peer| Some(peer.id) != sample.leader);
+        let mut followers = sample.peers.iter().filter(|peer| Some(peer.id) != self.last_leader);
         if followers.clone().any(is_steady) {
             return true;
         }
-        sample.leading_peer().is_some_and(is_steady)
+        self.last_leader.and_then(|id| sample.peer(id)).is_some_and(is_steady)
             && !followers.any(|peer| peer.reports(may_be_the_links_fault))
     }
 
@@ -391,7 +410,7 @@ impl Judge {
 
 impl Episode {
     /// A member takes its clients back if no other can serve them, or once it has been well for the hold. A follower must
-    /// also have passed its probes, unless the leader is slow for every member.
+    /// also have passed its probes, unless the leader does not report prompt commits: a probe then proves nothing.
     fn is_over(
         &self,
         now: Instant,

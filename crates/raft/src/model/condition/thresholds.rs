@@ -38,6 +38,7 @@ pub(crate) struct Thresholds {
     pub(crate) link_allowance_max: Duration,
     pub(crate) blocking_leader_after: Duration,
     pub(crate) blocking_forgotten_slower: u32,
+    pub(crate) same_fault_within: Duration,
     pub(crate) drain_above_sync: Duration,
     pub(crate) drain: Duration,
     pub(crate) handover_takes: Duration,
@@ -81,7 +82,7 @@ impl Thresholds {
             leaderless_after: 2 * unit,
             // Also counted from the leader's silence. Outlasts a network outage of 5 s, and ends before the first
             // client that found no leader gives up.
-            cut_off_after: unit.mul_f64(3.75),
+            cut_off_after: unit.mul_f64(5.75) - 2 * election_timeout,
             // Less than the 5 s after which many clients give up.
             lagging_after: 4 * SECOND,
             // How long a leader's entry may wait.
@@ -104,7 +105,9 @@ impl Thresholds {
             // Longer than a dead connection takes to be replaced once the network is back.
             blocking_leader_after: unit.mul_f64(1.5),
             // A link that loses packets lets some entries through promptly.
-            blocking_forgotten_slower: 4,
+            blocking_forgotten_slower: 8,
+            // If the previous leader's commits waited too, the whole network is slow, and an election only adds to that.
+            same_fault_within: 30 * unit,
             // To follow a successor, a leader syncs its pending entries and two votes. That then outlasts 5 s.
             drain_above_sync: 3 * SECOND / 4,
             // One pause to steer the clients away, and two for their last writes.
