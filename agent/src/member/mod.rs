@@ -21,6 +21,7 @@ pub mod limit_report;
 pub mod peer_request;
 pub mod prefix_limits;
 pub mod proposal;
+mod quorum_space;
 pub mod quota;
 pub mod readiness;
 pub mod report;

@@ -9,7 +9,7 @@ use health::QuotaUsage;
 use store::Op;
 use store::v2::Write;
 
-use crate::member::Member;
+use crate::member::{Member, quorum_space};
 use crate::metrics::request_stages::{self, Stage};
 
 /// The alarm is cleared once the store is below this share of the quota, so that it does not come
@@ -122,8 +122,8 @@ impl Quota {
 /// Admits a command according to the bytes that it may add. A command that adds none always passes.
 ///
 /// # Errors
-/// `RequestTooLarge` beyond [`COPIED_BYTES_MAX`]. `NoSpace` while the alarm is on, when the disk is full, and when the write would cross the
-/// quota; the last raises the alarm for the whole cluster. `TooManyRequests` while the deletion of compacted rows is far behind.
+/// `RequestTooLarge` beyond [`COPIED_BYTES_MAX`]. `NoSpace` while the alarm is on, when the disk is full, when no quorum has
+/// disk space, and when the write would cross the quota; the last raises the alarm for the whole cluster. `TooManyRequests` while the deletion of compacted rows is far behind.
 pub async fn admit(member: &Member, op: &Op) -> Result<(), Error> {
     let cost = cost(member, op)?;
     if cost == 0 {
@@ -137,6 +137,9 @@ pub async fn admit(member: &Member, op: &Op) -> Result<(), Error> {
         if !member.node.another_voter_serves() || member.node.condition().is_lagging {
             return Err(Error::NoSpace);
         }
+    }
+    if !quorum_space::is_available(member) {
+        return Err(Error::NoSpace);
     }
     let backend = member.node.backend();
     let used_bytes = backend.size_bytes().saturating_sub(backend.free_page_bytes());

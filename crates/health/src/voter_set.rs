@@ -21,6 +21,11 @@ impl<M> VoterSet<M> {
         Self { configurations: configurations.into_iter().map(Vec::from_iter).collect() }
     }
 
+    /// Whether `applies` holds for a voter of any configuration.
+    pub fn any(&self, applies: impl Fn(&M) -> bool) -> bool {
+        self.configurations.iter().flatten().any(applies)
+    }
+
     /// Whether the voters for which `counts` holds are a majority of every configuration.
     pub fn is_quorum(&self, counts: impl Fn(&M) -> bool) -> bool {
         self.configurations.iter().all(|voters| {

@@ -3,7 +3,7 @@
 use std::fs::{self, OpenOptions};
 use std::io::{Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use quorate_tests::{
@@ -269,6 +269,47 @@ pub async fn leader_with_a_full_disk_transfers_leadership(server: Server) {
         full.put(put(number)).await.ok()
     })
     .await;
+    for member in &mut cluster.members {
+        member.kill();
+    }
+    drop(mounts);
+}
+
+/// Regression: the member with free space admitted puts until the others had used up their reserve. Nothing committed
+/// after that, not even a deletion.
+pub async fn two_full_disks_of_three_still_serve_deletions(server: Server) {
+    const DEADLINE: Duration = Duration::from_secs(60);
+    let mut cluster = Cluster::prepare(&server, ClusterConfig::of(3));
+    let mount = |member: &Member| Tmpfs::mount(&member.data_dir(), "size=96m").unwrap();
+    let mounts: Vec<Tmpfs> = cluster.members[..2].iter().map(mount).collect();
+    for member in &mut cluster.members {
+        member.start();
+    }
+    cluster.all_ready().await;
+
+    let client = cluster.members[2].client().with_timeout(Duration::from_secs(10));
+    let value = Bytes::from(vec![b'x'; 100_000]);
+    let deadline = Instant::now() + DEADLINE;
+    let mut refusals = 0;
+    for number in 0.. {
+        assert!(Instant::now() < deadline, "puts are not rejected for lack of space");
+        match client.put(pb::PutRequest { value: value.clone(), ..put(number) }).await {
+            Ok(_) => refusals = 0,
+            Err(status) => refusals += u32::from(status.message().contains("space exceeded")),
+        }
+        if refusals == 1_000 {
+            break;
+        }
+    }
+
+    let revision = eventually_within(DEADLINE, "a deletion", async || {
+        let (key, range_end) = ("k/".into(), "k0".into());
+        let delete = pb::DeleteRangeRequest { key, range_end, ..Default::default() };
+        Some(client.delete_range(delete).await.ok()?.header?.revision)
+    })
+    .await;
+    client.compact(pb::CompactionRequest { revision, physical: false }).await.unwrap();
+    eventually_within(DEADLINE, "writes resume", async || client.put(put(0)).await.ok()).await;
     for member in &mut cluster.members {
         member.kill();
     }

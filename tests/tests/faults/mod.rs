@@ -52,6 +52,7 @@ pub fn add(suite: &mut Suite) {
         disks::a_read_only_directory_is_named,
         disks::a_full_disk_loses_nothing,
         disks::leader_with_a_full_disk_transfers_leadership,
+        disks::two_full_disks_of_three_still_serve_deletions,
         disks::snapshot_that_does_not_fit_waits_for_disk_space,
         disks::backup_needs_no_disk_space
     );

@@ -22,7 +22,7 @@ use super::Member;
 const ALIVE_MAX: Duration = Duration::from_secs(5);
 
 /// Whether `member` has had recent contact with member `id`; `None` if that is not known yet.
-fn is_alive(member: &Member, id: MemberId) -> Option<bool> {
+pub(super) fn is_alive(member: &Member, id: MemberId) -> Option<bool> {
     if id == member.node.member_id() {
         return Some(true);
     }

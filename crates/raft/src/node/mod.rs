@@ -22,6 +22,7 @@ use api::etcdserverpb::{
 };
 use bytes::Bytes;
 use futures::future::{BoxFuture, LocalBoxFuture};
+use health::VoterSet;
 use openraft::async_runtime::watch::WatchReceiver;
 use prost::Message;
 use storage::{Backend, Log};
@@ -266,6 +267,14 @@ impl Node {
     /// The members, by id.
     pub fn members(&self) -> Vec<MemberInfo> {
         self.shared.members()
+    }
+
+    /// The voters in the newest membership of the raft log. Cheap enough for every write.
+    pub fn voter_set(&self) -> VoterSet<MemberId> {
+        let metrics = self.shared.raft.metrics();
+        let metrics = metrics.borrow_watched();
+        let configurations = metrics.membership_config.get_joint_config();
+        VoterSet::joint(configurations.iter().map(|ids| ids.iter().copied().map(MemberId)))
     }
 
     /// Takes the operator's word that the original at this member's old address no longer runs, and lets the
