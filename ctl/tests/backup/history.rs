@@ -105,6 +105,29 @@ pub async fn only_a_compaction_past_the_backup_makes_it_full(server: Server) {
     fixture.assert_restorable().await;
 }
 
+/// Regression: with a compaction between any two backups, `--keep` left only the backups of the last minutes.
+pub async fn forced_full_backups_do_not_displace_regular_ones(server: Server) {
+    let fixture = Fixture::start(&server).await;
+    fixture.put("lasting 1");
+    let regular = fixture.back_up("full");
+    let forced = [(); 3].map(|()| {
+        fixture.put("a 1");
+        fixture.run(&format!("compaction --physical {}", fixture.put("a 2")));
+        fixture.json("backup create --to STORE --incremental --keep 1")
+    });
+    assert_eq!(fixture.list(), [regular.clone(), forced[2].clone()]);
+    let time = forced[1]["time"].as_str().unwrap();
+    let id = regular["id"].as_str().unwrap();
+    fixture.refuses(
+        &format!("backup restore --from STORE --data-dir d --time {time}"),
+        &format!("were deleted; --id {id}"),
+    );
+    fixture.assert_restorable().await;
+
+    let next = fixture.json("backup create --to STORE --keep 1");
+    assert_eq!(fixture.list(), [next]);
+}
+
 pub async fn a_wiped_cluster_with_the_old_id_begins_a_new_line(server: Server) {
     let mut fixture = Fixture::start(&server).await;
     fixture.put("a old");

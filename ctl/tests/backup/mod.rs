@@ -28,6 +28,7 @@ pub fn add(suite: &mut Suite) {
         history::a_revision_or_time_is_restored_with_its_leases,
         history::users_and_passwords_are_in_incremental_backups,
         history::only_a_compaction_past_the_backup_makes_it_full,
+        history::forced_full_backups_do_not_displace_regular_ones,
         history::a_wiped_cluster_with_the_old_id_begins_a_new_line
     );
     cases!(

@@ -19,9 +19,15 @@ pub struct Head {
 }
 
 impl Head {
-    /// Whether the chain is younger than `age`, so that an incremental backup may follow. A chain dated far in the
-    /// future also counts as too old: the clock was wrong.
+    /// The time of the last full backup that no compaction has forced; `None` if the chain must not be continued.
+    pub fn regular_full_ms(&self) -> Option<i64> {
+        self.full_time_ms.map(|time_ms| self.manifest.regular_full_ms.unwrap_or(time_ms))
+    }
+
+    /// Whether the last regular full backup is younger than `age`, so that an incremental backup may follow. One dated
+    /// far in the future also counts as too old: the clock was wrong.
     pub fn is_younger_than(&self, age: Duration) -> bool {
-        self.full_time_ms.is_some_and(|time| Duration::from_millis(now_ms().abs_diff(time)) < age)
+        self.regular_full_ms()
+            .is_some_and(|time| Duration::from_millis(now_ms().abs_diff(time)) < age)
     }
 }

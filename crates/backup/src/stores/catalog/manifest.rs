@@ -55,6 +55,10 @@ pub struct Manifest {
     /// How far the chain has the v2 data; absent if the server or the writer does not support that.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub v2: Option<V2Mark>,
+    /// Only in an unscheduled chain, whose full backup a compaction has forced: the time of the last regular full
+    /// backup, in milliseconds since the Unix epoch.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub regular_full_ms: Option<i64>,
     /// The cluster's members, token and ancestors.
     #[serde(default, skip_serializing_if = "Provenance::is_empty")]
     pub provenance: Provenance,

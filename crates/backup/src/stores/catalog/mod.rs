@@ -155,12 +155,25 @@ impl Catalog {
 
     /// The backups to delete so that a timeline keeps `keep` full backups, children before their parents, including old
     /// unfinished backups. The newest backup's chain is always kept.
-    pub fn expired(&self, line: Timeline, keep: usize) -> Vec<Entry> {
+    ///
+    /// Up to `keep` of the full backups with an ID in `unscheduled` are kept besides. Compactions can force one every
+    /// minute, and those must not displace the backups of a week.
+    pub fn expired(&self, line: Timeline, keep: usize, unscheduled: &HashSet<u64>) -> Vec<Entry> {
         if keep == 0 {
             return Vec::new();
         }
-        let fulls = self.of(line).rev().filter(|entry| entry.is_full() && self.is_whole(entry));
-        let mut kept_fulls: Vec<&Entry> = fulls.take(keep).collect();
+        let (mut kept_fulls, mut kept_unscheduled) = (Vec::new(), Vec::new());
+        for full in self.fulls(line).rev() {
+            if kept_fulls.len() == keep {
+                break;
+            }
+            if !unscheduled.contains(&full.id) {
+                kept_fulls.push(full);
+            } else if kept_unscheduled.len() < keep {
+                kept_unscheduled.push(full);
+            }
+        }
+        kept_fulls.append(&mut kept_unscheduled);
         if kept_fulls.len() < keep {
             return Vec::new();
         }
@@ -173,7 +186,12 @@ impl Catalog {
 
     /// The number of a timeline's full backups that have their data.
     pub fn chain_count(&self, line: Timeline) -> usize {
-        self.of(line).filter(|entry| entry.is_full() && self.is_whole(entry)).count()
+        self.fulls(line).count()
+    }
+
+    /// A timeline's full backups that have their data, oldest first.
+    pub fn fulls(&self, line: Timeline) -> impl DoubleEndedIterator<Item = &Entry> {
+        self.of(line).filter(|entry| entry.is_full() && self.is_whole(entry))
     }
 
     /// The full backup that a restore of the timeline's newest state reads.
@@ -245,11 +263,23 @@ mod tests {
     #[test]
     fn retention_removes_whole_chains_and_never_the_newest() {
         let mut all = vec![entry(1, None), entry(2, Some(1)), entry(3, None), entry(4, Some(2))];
-        assert!(catalog(&all).expired(LINE, 1).is_empty());
+        assert!(catalog(&all).expired(LINE, 1, &HashSet::new()).is_empty());
         all.push(entry(5, Some(3)));
-        assert_eq!(ids(&catalog(&all).expired(LINE, 1)), [4, 2, 1]);
-        assert!([0, 2].iter().all(|keep| catalog(&all).expired(LINE, *keep).is_empty()));
+        assert_eq!(ids(&catalog(&all).expired(LINE, 1, &HashSet::new())), [4, 2, 1]);
+        assert!(
+            [0, 2]
+                .iter()
+                .all(|keep| catalog(&all).expired(LINE, *keep, &HashSet::new()).is_empty())
+        );
         assert_eq!(ids(&catalog(&all).chain(&all[3]).unwrap()), [1, 2, 4]);
+    }
+
+    #[test]
+    fn unscheduled_chains_do_not_displace_regular_ones() {
+        let all = catalog(&Vec::from_iter((1..=8).map(|id| entry(id, None))));
+        let unscheduled = HashSet::from([2, 5, 6, 7, 8]);
+        assert_eq!(ids(&all.expired(LINE, 2, &unscheduled)), [6, 5, 2, 1]);
+        assert_eq!(ids(&all.expired(LINE, 4, &unscheduled)), [2]);
     }
 
     #[test]
@@ -291,6 +321,9 @@ mod tests {
         let other = Timeline { number: 2, ..LINE };
         let cut = Entry { bytes: 10, ..entry(2, None) };
         let all = catalog(&[entry(1, None), cut, Entry { line: other, ..entry(3, None) }]);
-        assert!(all.expired(LINE, 1).is_empty() && all.expired(other, 1).is_empty());
+        assert!(
+            all.expired(LINE, 1, &HashSet::new()).is_empty()
+                && all.expired(other, 1, &HashSet::new()).is_empty()
+        );
     }
 }

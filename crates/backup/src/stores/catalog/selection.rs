@@ -50,6 +50,12 @@ impl Selection {
                  earlier timeline, which ended at {end}"
             )));
         }
+        if let Some(next) = self.deleted_after(catalog, newest) {
+            let (from, until, id) = (newest.time(), next.time(), newest.id);
+            return Err(none(&format!(
+                "the backups between {from} and {until} were deleted; --id {id:016x} selects the last one before them"
+            )));
+        }
         if let Some(later) = self.misdated_before(catalog, newest) {
             return Err(none(&format!(
                 "a clock was wrong: {newest} was taken after {later}; choose a backup by its ID or revision"
@@ -72,6 +78,13 @@ impl Selection {
         let is_later = self.line.is_none() && self.time? > found.time_ms;
         let next = catalog.entries.iter().skip_while(|entry| *entry != found).nth(1)?;
         (is_later && next.line != found.line && next.sequence > 1).then_some(next)
+    }
+
+    /// The backup after `found`, if the requested time falls between the two and retention has deleted the chains there.
+    fn deleted_after<'a>(&self, catalog: &'a Catalog, found: &Entry) -> Option<&'a Entry> {
+        let is_later = self.time? > found.time_ms;
+        let next = catalog.of(found.line).skip_while(|entry| *entry != found).nth(1)?;
+        (is_later && next.is_full() && next.sequence > found.sequence + 1).then_some(next)
     }
 
     /// A backup that precedes `found` although it is dated well after the requested time.

@@ -117,10 +117,12 @@ impl Capture<'_> {
             Relation::Compacted => {}
         }
         note(format!(
-            "history after revision {} is compacted: taking a full backup",
+            "history after revision {} is compacted: taking a full backup; the compacted revisions cannot be restored",
             last.revision
         ));
-        self.full(Some(last), start).await
+        let mut captured = self.full(Some(last), start).await?;
+        captured.head.manifest.regular_full_ms = head.regular_full_ms();
+        Ok(captured)
     }
 
     async fn relation(&self, head: &Head, start: &Start) -> Result<Relation, Error> {
@@ -187,7 +189,8 @@ impl Capture<'_> {
                 Some(self.snapshot(V2Query::default(), |file| Ok(AuthState::of(file)?)).await?.1);
         }
         trailer.write(&mut data)?;
-        let manifest = describe(start, &trailer, tail, samples, before.v2);
+        let mut manifest = describe(start, &trailer, tail, samples, before.v2);
+        manifest.regular_full_ms = before.regular_full_ms;
         let is_unchanged = revision == last.revision
             && trailer.auth.is_none()
             && manifest.leases == before.leases

@@ -18,7 +18,9 @@ pub(super) const ABANDONED_AFTER: Duration = Duration::from_secs(3600);
 pub async fn apply(store: &Store, line: Timeline, keep: usize) -> Result<(), Error> {
     store.sweep(ABANDONED_AFTER);
     let catalog = store.catalog().await?;
-    let expired = deletable(store, &catalog, line, keep).await?;
+    let unscheduled = unscheduled_fulls(store, &catalog, line, keep).await?;
+    let expired =
+        deletable(store, &catalog, line, catalog.expired(line, keep, &unscheduled)).await?;
     if expired.is_empty() {
         return Ok(());
     }
@@ -41,7 +43,8 @@ pub(super) async fn shorten(
         if expired_bytes >= wanted_bytes {
             break;
         }
-        expired = deletable(store, catalog, line, keep).await?;
+        let oldest = catalog.expired(line, keep, &HashSet::new());
+        expired = deletable(store, catalog, line, oldest).await?;
         expired_bytes = expired.iter().map(|entry| entry.bytes).sum();
     }
     if expired.is_empty() {
@@ -54,14 +57,37 @@ pub(super) async fn shorten(
     Ok(expired_bytes)
 }
 
-/// The backups beyond the newest `keep` chains that nothing else protects, children before their parents.
-async fn deletable(
+/// The IDs of the full backups that a compaction has forced. Reads no manifest unless there are more than `keep` chains.
+async fn unscheduled_fulls(
     store: &Store,
     catalog: &Catalog,
     line: Timeline,
     keep: usize,
+) -> Result<HashSet<u64>, Error> {
+    let mut unscheduled = HashSet::new();
+    if keep == 0 || catalog.chain_count(line) <= keep {
+        return Ok(unscheduled);
+    }
+    let fulls: Vec<&Entry> = catalog.fulls(line).collect();
+    for full in fulls {
+        let manifest = match store.manifest(full).await {
+            Err(Error::Damaged { .. }) => continue,
+            manifest => manifest?,
+        };
+        if manifest.regular_full_ms.is_some() {
+            unscheduled.insert(full.id);
+        }
+    }
+    Ok(unscheduled)
+}
+
+/// The `expired` backups that nothing else protects, in the same order.
+async fn deletable(
+    store: &Store,
+    catalog: &Catalog,
+    line: Timeline,
+    mut expired: Vec<Entry>,
 ) -> Result<Vec<Entry>, Error> {
-    let mut expired = catalog.expired(line, keep);
     // Data without a manifest may belong to a writer that is about to finish.
     let in_progress: Vec<&Entry> = catalog.unfinished().filter(|entry| is_recent(entry)).collect();
     expired.retain(|entry| !in_progress.contains(&entry));
