@@ -57,6 +57,9 @@ initial-cluster: default=http://127.0.0.1:2380
 #quota-backend-bytes: 8589934592
 #auto-compaction-retention: 1h
 
+# Near the quota, compact the oldest history instead of rejecting writes. On by default with self-healing.
+#quota-compaction: "on"
+
 # Human-readable logs instead of JSON, and the log level.
 #log-format: console
 #log-level: warn

@@ -22,7 +22,7 @@ groups:
         annotations:
           summary: "{{ $labels.job }} is degraded ({{ $labels.kind }}), so stop no healthy member: quoratectl status names the member and the remedy"
       - alert: ClusterHasWarnings
-        expr: max by (job, kind) (quorate_findings{kind=~"wrong_size|unreachable_learner|impaired_learner|remote_condition|quota_low|backups_stopped|backup_retention|certificate|limit|promotable"}) > 0
+        expr: max by (job, kind) (quorate_findings{kind=~"wrong_size|unreachable_learner|impaired_learner|remote_condition|quota_low|history_shortened|backups_stopped|backup_retention|certificate|limit|promotable"}) > 0
         for: 1h
         labels: { severity: info }
         annotations:
@@ -57,6 +57,12 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} is near its quota: compact, delete, or raise --quota-backend-bytes"
+      - alert: HistoryShortened
+        expr: max by (job) (quorate_findings{kind="history_shortened"}) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.job }} keeps less history than configured, to stay below its quota: quoratectl status names the prefix"
       - alert: LimitNearOrExceeded
         expr: quorate_limits_near + quorate_limits_exceeded > 0
         for: 10m

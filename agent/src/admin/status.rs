@@ -64,9 +64,13 @@ async fn with_findings(member: &Arc<Member>, status: Status, survey: &Survey) ->
     let findings = survey.findings();
     let mut largest_prefixes = Vec::new();
     if findings.iter().any(|finding| matches!(finding, Finding::NoSpace { .. })) {
-        largest_prefixes = diagnostics::largest_prefixes(member).await;
+        largest_prefixes = diagnostics::largest_prefixes(member).await.largest;
     }
-    let lines = advice::of(&findings, &largest_prefixes);
+    let mut lines = advice::of(&findings, &largest_prefixes);
+    if let Some(line) = lines.iter_mut().find(|line| line.kind == FindingKind::HistoryShortened) {
+        let most_history = diagnostics::largest_prefixes(member).await.most_history;
+        line.message = advice::history_shortened(most_history.as_ref());
+    }
     let problems = lines.iter().filter(|line| line.kind.verdict() != Verdict::Healthy);
     let wrong_size = lines.iter().find(|line| line.kind == FindingKind::WrongSize);
     Status {

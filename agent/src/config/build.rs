@@ -14,7 +14,7 @@ use super::error::ConfigError;
 use super::settings::Settings;
 use super::types::{
     AutoCompaction, Checks, ClusterState, Config, JoinSeeds, Keepalive, Limits, ProxyMode,
-    ProxySettings, Quota, SlowRequests, Timing, Tuning, Urls, Web,
+    ProxySettings, Quota, QuotaCompactionMode, SlowRequests, Timing, Tuning, Urls, Web,
 };
 use super::url::{Scheme, Url};
 use super::value::{self, Value};
@@ -98,6 +98,11 @@ pub(super) fn build(
         },
         web: web(&get)?,
         auto_compaction: auto_compaction(&get)?,
+        quota_compaction: match get.text("quota-compaction")?.as_str() {
+            "on" => QuotaCompactionMode::On,
+            "off" => QuotaCompactionMode::Off,
+            _ => QuotaCompactionMode::Auto,
+        },
         checks: checks(&get)?,
         downgrade_check: get.positive_duration("downgrade-check-time")?,
         tuning: tuning(&get, read_file)?,

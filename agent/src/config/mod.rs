@@ -57,7 +57,7 @@ pub use self::jwt_algorithm::JwtAlgorithm;
 pub use self::types::{
     AutoCompaction, Checks, ClusterState, Config, FeatureGate, InitialMember, JoinSeeds, Keepalive,
     Limits, LogConfig, LogFormat, LogLevel, LogOutput, LogRotation, ProxyMode, ProxySettings,
-    Quota, SlowRequests, Timing, Tuning, Urls, Web,
+    Quota, QuotaCompactionMode, SlowRequests, Timing, Tuning, Urls, Web,
 };
 pub use self::url::{Scheme, Url, UrlError};
 pub use self::usage::usage_error;

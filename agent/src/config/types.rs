@@ -64,6 +64,8 @@ pub struct Config {
     pub web: Web,
     /// The auto-compaction policy.
     pub auto_compaction: AutoCompaction,
+    /// `--quota-compaction`; see [`Self::has_quota_compaction`].
+    pub quota_compaction: QuotaCompactionMode,
     /// When corruption checks run.
     pub checks: Checks,
     /// How often the leader looks whether a downgrade is complete; never zero.
@@ -249,6 +251,29 @@ pub enum AutoCompaction {
     Periodic(Duration),
     /// Keep the given number of revisions.
     Revisions(u64),
+}
+
+/// `--quota-compaction`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum QuotaCompactionMode {
+    /// On for a member that has join seeds, as every self-healing member does.
+    Auto,
+    /// History is compacted near the quota.
+    On,
+    /// History may fill the quota, as in etcd.
+    Off,
+}
+
+impl Config {
+    /// Whether history is compacted near the quota. The charm, the chart and `quoratectl cluster` rely on the default,
+    /// because they may run an older release that lacks the flag.
+    pub fn has_quota_compaction(&self) -> bool {
+        match self.quota_compaction {
+            QuotaCompactionMode::Auto => self.join.is_some(),
+            QuotaCompactionMode::On => true,
+            QuotaCompactionMode::Off => false,
+        }
+    }
 }
 
 /// When members compare their data to detect corruption.

@@ -23,6 +23,7 @@ pub mod prefix_limits;
 pub mod proposal;
 mod quorum_space;
 pub mod quota;
+pub mod quota_compaction;
 pub mod readiness;
 pub mod report;
 pub mod request;
@@ -49,8 +50,10 @@ use self::auth::{Access, Authenticator};
 use self::busy_poll::BusyPoll;
 use self::lessor::Lessor;
 use self::quota::Quota;
+use self::quota_compaction::QuotaCompaction;
 use self::state::AppliedState;
 use self::watch::{Hub, WatchService};
+use crate::config::AutoCompaction;
 use crate::config::limits::Limits;
 use crate::logging::Limiter;
 use crate::member::certificates::Certificates;
@@ -83,6 +86,8 @@ pub struct Member {
     pub metrics: Arc<Metrics>,
     /// The storage quota.
     pub quota: Quota,
+    /// Keeps history from filling the quota.
+    pub quota_compaction: QuotaCompaction,
     /// The writes in flight to limited prefixes, and their refusals.
     pub prefix_limits: prefix_limits::PrefixLimits,
     /// Shares writes and long reads between callers.
@@ -158,6 +163,7 @@ impl Member {
         Self {
             store: node.store().clone(),
             quota: Quota::new(limits.quota_bytes),
+            quota_compaction: QuotaCompaction::new(None, AutoCompaction::Off),
             prefix_limits: prefix_limits::PrefixLimits::default(),
             fairness: Arc::default(),
             hashes: Arc::new(Semaphore::new(HASHES_MAX)),
@@ -250,6 +256,12 @@ impl Member {
     /// Whether requests for keys and leases fail with `Corrupt`, after an alarm or a fork.
     pub fn is_corrupt(&self) -> bool {
         !self.node.may(Action::ServeKeys)
+    }
+
+    /// Whether this member has compacted, to stay below its quota, revisions that the retention still covers.
+    pub fn is_history_shortened(&self) -> bool {
+        let current_revision = self.store.current_revision();
+        self.quota_compaction.is_history_shortened(current_revision, host::Instant::now())
     }
 
     /// Whether the cluster is the target of an unfinished migration.

@@ -1,6 +1,7 @@
 //! The storage quota, checked before a write is proposed.
 
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
 use api::Error;
 use api::etcdserverpb::alarm_request::AlarmAction;
@@ -9,7 +10,7 @@ use health::QuotaUsage;
 use store::Op;
 use store::v2::Write;
 
-use crate::member::{Member, quorum_space};
+use crate::member::{Member, quorum_space, quota_compaction};
 use crate::metrics::request_stages::{self, Stage};
 
 /// The alarm is cleared once the store is below this share of the quota, so that it does not come
@@ -27,6 +28,10 @@ const COPIED_BYTES_MAX: u64 = 256 << 20;
 /// deletion while the database uses more than this many times the quota, or than [`DATABASE_BYTES_UNBOUNDED`] if greater.
 const DATABASE_IN_QUOTAS_MAX: u64 = 3;
 const DATABASE_BYTES_UNBOUNDED: u64 = 192 << 20;
+
+/// How long a write waits for the deletion of compacted rows, and how often it checks.
+const DELETION_WAIT_MAX: Duration = Duration::from_secs(3);
+const DELETION_CHECK_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Up to this size of new v2 directories the tree is not consulted, which keeps the lock off the path of usual writes.
 const DIRECTORY_BYTES_UNCOUNTED: usize = 4 << 10;
@@ -123,7 +128,9 @@ impl Quota {
 ///
 /// # Errors
 /// `RequestTooLarge` beyond [`COPIED_BYTES_MAX`]. `NoSpace` while the alarm is on, when the disk is full, when no quorum has
-/// disk space, and when the write would cross the quota; the last raises the alarm for the whole cluster. `TooManyRequests` while the deletion of compacted rows is far behind.
+/// disk space, and when the write would cross the quota; the last raises the alarm for the whole cluster.
+/// `TooManyRequests` while the deletion of compacted rows stays far behind.
+/// Those of [`quota_compaction::run`] if the write has to wait for a compaction.
 pub async fn admit(member: &Member, op: &Op) -> Result<(), Error> {
     let cost = cost(member, op)?;
     if cost == 0 {
@@ -141,10 +148,8 @@ pub async fn admit(member: &Member, op: &Op) -> Result<(), Error> {
     if !quorum_space::is_available(member) {
         return Err(Error::NoSpace);
     }
-    let backend = member.node.backend();
-    let used_bytes = backend.size_bytes().saturating_sub(backend.free_page_bytes());
-    if member.quota.is_overgrown(used_bytes) && member.applied.has_rows_to_remove() {
-        return Err(Error::TooManyRequests);
+    if is_deletion_behind(member) {
+        Box::pin(wait_for_deletion(member)).await?;
     }
     // Another member may have acknowledged the deletion, the compaction or the clearing of the alarm.
     if member.applied.is_out_of_space()
@@ -155,7 +160,14 @@ pub async fn admit(member: &Member, op: &Op) -> Result<(), Error> {
     if member.applied.is_out_of_space() {
         return Err(Error::NoSpace);
     }
-    let in_use = member.applied.bytes_in_use();
+    let mut in_use = member.applied.bytes_in_use();
+    if member.quota.would_overflow(in_use, cost) {
+        if quota_compaction::is_due(member, cost) {
+            Box::pin(quota_compaction::run(member, cost)).await?;
+        }
+        // The store knows of a compaction before `applied` does.
+        in_use = member.store.read(|store| store.bytes_in_use());
+    }
     if member.quota.warns(in_use) {
         tracing::warn!(
             quota_bytes = member.quota.bytes(),
@@ -170,6 +182,21 @@ pub async fn admit(member: &Member, op: &Op) -> Result<(), Error> {
     Box::pin(raise(member)).await;
     request_stages::passed(Stage::Quota);
     Err(Error::NoSpace)
+}
+
+fn is_deletion_behind(member: &Member) -> bool {
+    let backend = member.node.backend();
+    let used_bytes = backend.size_bytes().saturating_sub(backend.free_page_bytes());
+    member.quota.is_overgrown(used_bytes) && member.applied.has_rows_to_remove()
+}
+
+async fn wait_for_deletion(member: &Member) -> Result<(), Error> {
+    let deletion = async {
+        while is_deletion_behind(member) {
+            tokio::time::sleep(DELETION_CHECK_INTERVAL).await;
+        }
+    };
+    tokio::time::timeout(DELETION_WAIT_MAX, deletion).await.map_err(|_| Error::TooManyRequests)
 }
 
 /// The bytes that `op` may add to the store.
@@ -235,11 +262,20 @@ async fn raise(member: &Member) {
 /// # Errors
 /// Those of a proposal.
 pub async fn propose(member: &Member, action: AlarmAction) -> Result<(), Error> {
-    let request = AlarmRequest {
-        action: action.into(),
-        member_id: member.id(),
-        alarm: AlarmType::Nospace.into(),
-    };
+    propose_for(member, member.id(), action).await
+}
+
+/// Raises or clears the NOSPACE alarm of the member `member_id`.
+///
+/// # Errors
+/// Those of a proposal.
+pub async fn propose_for(
+    member: &Member,
+    member_id: u64,
+    action: AlarmAction,
+) -> Result<(), Error> {
+    let request =
+        AlarmRequest { action: action.into(), member_id, alarm: AlarmType::Nospace.into() };
     member.node.propose_op(Op::Alarm(request)).await.map(drop)
 }
 

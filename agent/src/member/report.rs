@@ -61,6 +61,9 @@ pub struct Report {
     /// The lack of disk space that a backup job has reported to the member.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub backup_shortage: Option<BackupShortage>,
+    /// The member has compacted, to stay below its quota, revisions that the retention still covers.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_history_shortened: bool,
     /// The limits that need attention on the member.
     #[serde(skip_serializing_if = "LimitCounts::is_empty")]
     pub limits: LimitCounts,
@@ -111,6 +114,7 @@ impl Report {
             certificate_ends_s: ends.min(),
             waits: super::health::conditions(member).into_iter().take(WAITS_MAX).collect(),
             backup_shortage: member.backup_space.shortage(member.last_backup.current(), now()),
+            is_history_shortened: member.is_history_shortened(),
             limits: super::limit_report::counts(member),
         }
     }

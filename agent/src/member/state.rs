@@ -20,6 +20,9 @@ pub struct AppliedState {
     bytes_in_use: AtomicU64,
     /// Wakes the task that clears the NOSPACE alarm.
     pub room: Notify,
+    /// Wakes the task for quota compaction after each applied batch that leaves at least `near_quota_bytes` in use.
+    pub near_quota: Notify,
+    near_quota_bytes: AtomicU64,
     /// Serializes `refresh`, so that an older reading of the alarms cannot overwrite a newer one.
     refreshing: Mutex<()>,
     /// The compacted revision; wakes the task that removes the rows.
@@ -38,6 +41,8 @@ impl Default for AppliedState {
             version: Notify::new(),
             bytes_in_use: AtomicU64::new(0),
             room: Notify::new(),
+            near_quota: Notify::new(),
+            near_quota_bytes: AtomicU64::new(u64::MAX),
             refreshing: Mutex::new(()),
             compacted: watch::Sender::new(0),
             removed: watch::Sender::new(0),
@@ -55,6 +60,11 @@ impl AppliedState {
     /// Bytes of all reachable rows, as of the last applied batch.
     pub fn bytes_in_use(&self) -> u64 {
         self.bytes_in_use.load(Ordering::Relaxed)
+    }
+
+    /// Sets the bytes in use from which [`Self::near_quota`] is notified.
+    pub fn set_near_quota_bytes(&self, bytes: u64) {
+        self.near_quota_bytes.store(bytes, Ordering::Relaxed);
     }
 
     /// Records that the rows up to a compaction are deleted, or kept only for a running snapshot.
@@ -95,7 +105,11 @@ impl AppliedState {
 
     /// Rereads the bytes in use.
     pub fn refresh_size(&self, store: &SharedStore) {
-        self.bytes_in_use.store(store.read(|store| store.bytes_in_use()), Ordering::Relaxed);
+        let bytes = store.read(|store| store.bytes_in_use());
+        self.bytes_in_use.store(bytes, Ordering::Relaxed);
+        if bytes >= self.near_quota_bytes.load(Ordering::Relaxed) {
+            self.near_quota.notify_one();
+        }
         if self.is_out_of_space() {
             self.room.notify_one();
         }

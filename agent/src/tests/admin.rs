@@ -357,6 +357,38 @@ async fn nospace_advice_names_the_largest_prefixes_except_on_the_status_page() {
     member.running.stop().await;
 }
 
+/// Regression: one client that rewrote a few keys raised NOSPACE for all.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn history_is_shortened_near_the_quota_and_its_prefix_is_named() {
+    let flags =
+        ["--quota-backend-bytes=200000", "--auto-compaction-retention=1h", "--quota-compaction=on"];
+    let member = TestMember::start(&flags).await;
+    let socket = Socket::open(&member.lifecycle).await;
+    member.put("/large/k", &vec![0; 90_000]).await.expect("written");
+    for _ in 0..200 {
+        member.put("/busy/k", &[0; 4_000]).await.expect("history makes way");
+    }
+    let status = eventually("the finding", async || {
+        let status = socket.get("/v1/status").await;
+        (status["findings"][0]["kind"] == "history_shortened").then_some(status)
+    })
+    .await;
+    assert_eq!((&status["health"], &status["alarms"]), (&json!("healthy"), &json!([])));
+    let message = status["findings"][0]["message"].as_str().expect("a line");
+    assert!(message.contains("most history is under /busy/ ("), "{message}");
+    let page = member.http(Method::GET, "/status/").await.2;
+    assert!(page.contains("history is shorter") && !page.contains("/busy"), "{page}");
+    let metrics = member.http(Method::GET, "/metrics").await.2;
+    assert!(metrics.contains("quorate_findings{kind=\"history_shortened\"} 1"));
+    assert!(!metrics.contains("quorate_quota_compactions_total 0"));
+
+    let v2 = format!("/v2/keys/k?value={}", "v".repeat(30_000));
+    assert_eq!(member.http(Method::PUT, &v2).await.0, 201);
+    member.put("/large/more", &vec![0; 55_000]).await.expect("history makes way");
+    member.put("/large/excess", &vec![0; 55_000]).await.expect_err("live data fills the quota");
+    member.running.stop().await;
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn lock_has_one_holder_at_a_time() {
     let member = TestMember::start(&["--name=one"]).await;

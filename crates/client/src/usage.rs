@@ -152,17 +152,22 @@ impl UsageResponse {
         });
     }
 
-    /// The prefixes with their bytes outside of any other listed prefix, largest first. No byte is counted twice.
-    fn disjoint_prefixes(&self) -> Vec<(&[u8], u64)> {
-        let mut shares: Vec<_> = self.prefixes.iter().map(|it| (&*it.name, it.bytes())).collect();
+    /// The listed prefix with the most history outside of any other listed prefix, and the bytes of that history.
+    pub fn most_history(&self) -> Option<(&[u8], u64)> {
+        self.disjoint_prefixes(|usage| usage.history_bytes).first().copied()
+    }
+
+    /// The prefixes with their `size` outside of any other listed prefix, largest first. No byte is counted twice.
+    fn disjoint_prefixes(&self, size: fn(&Usage) -> u64) -> Vec<(&[u8], u64)> {
+        let mut shares: Vec<_> = self.prefixes.iter().map(|it| (&*it.name, size(it))).collect();
         for child in &self.prefixes {
             let contains_child = |name: &[u8]| child.name.starts_with(name) && child.name != name;
             let ancestors = shares.iter_mut().filter(|(name, _)| contains_child(name));
             if let Some((_, bytes)) = ancestors.max_by_key(|(name, _)| name.len()) {
-                *bytes = bytes.saturating_sub(child.bytes());
+                *bytes = bytes.saturating_sub(size(child));
             }
         }
-        shares.extend(self.unprefixed.as_ref().map(|it| (NO_PREFIX.as_bytes(), it.bytes())));
+        shares.extend(self.unprefixed.as_ref().map(|it| (NO_PREFIX.as_bytes(), size(it))));
         shares.retain(|(_, bytes)| *bytes > 0);
         shares.sort_by_key(|(_, bytes)| Reverse(*bytes));
         shares
@@ -177,7 +182,12 @@ pub fn largest_prefixes<'a>(
 ) -> Vec<(&'a [u8], bool, u64)> {
     let mut all = Vec::new();
     for (usage, is_v2) in [(v3, false), (v2, true)] {
-        all.extend(usage.disjoint_prefixes().into_iter().map(|(name, bytes)| (name, is_v2, bytes)));
+        all.extend(
+            usage
+                .disjoint_prefixes(Usage::bytes)
+                .into_iter()
+                .map(|(name, bytes)| (name, is_v2, bytes)),
+        );
     }
     all.sort_by_key(|(.., bytes)| Reverse(*bytes));
     all.truncate(PREFIXES_NAMED);
@@ -199,7 +209,7 @@ mod tests {
         let response = UsageResponse { prefixes: sizes.map(usage).into(), ..Default::default() };
         let expected = [("/r/pods/", 60), ("/a/", 49), ("/r/events/", 30), ("/a/b/", 1)];
         assert_eq!(
-            response.disjoint_prefixes(),
+            response.disjoint_prefixes(Usage::bytes),
             expected.map(|(name, bytes)| (name.as_bytes(), bytes))
         );
     }

@@ -38,6 +38,7 @@ impl<M> Facts<M> {
             FindingKind::QuotaLow => {
                 facts.quotas.push((member, QuotaUsage { in_use_bytes: 90, quota_bytes: 100 }));
             }
+            FindingKind::HistoryShortened => facts.is_history_shortened = true,
             FindingKind::BackupsStopped => {
                 facts.backup_shortages.push((member, BackupShortage::Stopped));
             }

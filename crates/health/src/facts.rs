@@ -36,6 +36,8 @@ pub struct Facts<M> {
     pub no_space: Vec<M>,
     /// The quota usage of each member that reported it.
     pub quotas: Vec<(M, QuotaUsage)>,
+    /// A member has compacted, to stay below its quota, revisions that the retention still covers.
+    pub is_history_shortened: bool,
     /// The observing member's own conditions, one line each: waits for an operator, large snapshot transfers.
     pub local_conditions: Vec<String>,
     /// The lines in which other members have asked for an operator.
@@ -129,6 +131,7 @@ impl<M> Default for Facts<M> {
             corrupt: Vec::new(),
             no_space: Vec::new(),
             quotas: Vec::new(),
+            is_history_shortened: false,
             local_conditions: Vec::new(),
             remote_conditions: Vec::new(),
             backup_shortages: Vec::new(),

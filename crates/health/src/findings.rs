@@ -47,6 +47,8 @@ pub enum Finding<M> {
     RemoteCondition(M, String),
     /// The member's database is near its quota, and writes still succeed.
     QuotaLow(M, QuotaUsage),
+    /// The history is shorter than configured, because it would have filled the quota.
+    HistoryShortened,
     /// A backup job that uses the member lacks disk space.
     BackupShortage(M, BackupShortage),
     /// A certificate of the member has expired or soon will.
@@ -115,6 +117,7 @@ pub fn findings<M: Clone + PartialEq>(mut facts: Facts<M>) -> Vec<Finding<M>> {
     let conditions = facts.remote_conditions.into_iter();
     found.extend(conditions.map(|(member, line)| Finding::RemoteCondition(member, line)));
     found.extend(low.into_iter().map(|(member, usage)| Finding::QuotaLow(member, usage)));
+    found.extend(facts.is_history_shortened.then_some(Finding::HistoryShortened));
     for (member, shortage) in facts.backup_shortages {
         found.push(Finding::BackupShortage(member, shortage));
     }
@@ -173,6 +176,7 @@ impl<M> Finding<M> {
             Self::ImpairedLearner(..) => FindingKind::ImpairedLearner,
             Self::RemoteCondition(..) => FindingKind::RemoteCondition,
             Self::QuotaLow(..) => FindingKind::QuotaLow,
+            Self::HistoryShortened => FindingKind::HistoryShortened,
             Self::BackupShortage(_, shortage) => shortage.kind(),
             Self::Certificate { .. } => FindingKind::Certificate,
             Self::Limit(..) => FindingKind::Limit,
@@ -189,6 +193,7 @@ impl<M> Finding<M> {
             | Self::DifferentClusters(_)
             | Self::ClusterCorrupt
             | Self::NoSpace { .. }
+            | Self::HistoryShortened
             | Self::LocalCondition(_)
             | Self::WrongSize(_) => &[],
             Self::Corrupt(members)

@@ -53,6 +53,7 @@ kinds! {
     ImpairedLearner = "impaired_learner", Healthy;
     RemoteCondition = "remote_condition", Healthy;
     QuotaLow = "quota_low", Healthy;
+    HistoryShortened = "history_shortened", Healthy;
     BackupsStopped = "backups_stopped", Healthy;
     BackupRetention = "backup_retention", Healthy;
     Certificate = "certificate", Healthy;

@@ -45,6 +45,7 @@ pub fn add(suite: &mut Suite) {
         downgrade::a_downgrade_lowers_the_cluster_version_and_back,
         load::defragmenting_under_load_blocks_nobody,
         load::hashes_agree_while_members_compact_and_write,
+        quota::alarm_clears_once_deleted_keys_are_compacted,
         quota::delete_and_compact_succeed_over_quota
     );
     cases!(

@@ -55,3 +55,27 @@ pub async fn delete_and_compact_succeed_over_quota(server: Server) {
         assert_eq!(alarms, []);
     }
 }
+
+/// The member that raised the alarm is down, so the others have to clear it.
+pub async fn alarm_clears_once_deleted_keys_are_compacted(server: Server) {
+    let shape =
+        ClusterConfig::of(3).flag("--quota-backend-bytes=100000").flag("--quota-compaction=on");
+    let mut cluster = Cluster::start(&server, shape).await;
+    let follower = (cluster.leader().await + 1) % 3;
+    let client = cluster.members[follower].client();
+    let mut written = 0;
+    while put(&client, written).await.is_ok() {
+        written += 1;
+    }
+    cluster.members[follower].kill();
+
+    let client = cluster.members[(follower + 1) % 3].client();
+    assert_eq!(put(&client, 0).await.unwrap_err().code(), Code::ResourceExhausted);
+    let (key, range_end) = ("k".into(), "k050".into());
+    let delete = pb::DeleteRangeRequest { key, range_end, ..Default::default() };
+    assert_eq!(client.delete_range(delete).await.unwrap().deleted, 50);
+    eventually("writes", async || put(&client, 0).await.ok()).await;
+    for _ in 0..300 {
+        put(&client, 0).await.expect("history never fills the quota");
+    }
+}

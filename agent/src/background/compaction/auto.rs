@@ -78,6 +78,11 @@ pub async fn run(member: Arc<Member>, mode: AutoCompaction) {
             (member.store.current_revision(), member.store.compact_revision());
         // etcd samples the revision immediately and compacts only after the first interval.
         let target = policy.look(now_ms(), current, compacted);
+        if let Policy::Periodic(periodic) = &policy
+            && let Some((_, revision)) = periodic.expired(now_ms())
+        {
+            member.quota_compaction.set_expired_revision(revision);
+        }
         if let Some(revision) = target
             && member.node.status().is_leader
             && compact(&member, revision).await

@@ -145,3 +145,13 @@ fn the_local_address_is_the_first_advertised_peer_address_that_is_not_loopback()
     let config = of_args(&[urls, "--feature-gates=SetMemberLocalAddr=true"]);
     assert_eq!(config.urls.peer_local_address, "192.0.2.7".parse().ok());
 }
+
+#[test]
+fn quota_compaction_is_on_by_default_only_with_self_healing_or_seeds() {
+    let is_on = |args: &[&str]| of_args(args).has_quota_compaction();
+    assert!(!is_on(&[]));
+    assert!(is_on(&["--quota-compaction=on"]));
+    assert!(is_on(&["--self-healing"]));
+    assert!(is_on(&["--join-seeds=http://127.0.0.1:1"]));
+    assert!(!is_on(&["--self-healing", "--quota-compaction=off"]));
+}

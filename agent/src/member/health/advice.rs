@@ -87,6 +87,7 @@ fn message(
             "database is at {}% of its quota: delete keys and compact, or raise --quota-backend-bytes",
             usage.percent()
         ),
+        Finding::HistoryShortened => history_shortened(None),
         Finding::Certificate { not_after_s, expiry: Expiry::Expired, .. } => {
             format!(
                 "a certificate of member {name} expired on {}: replace it",
@@ -101,6 +102,16 @@ fn message(
             member.id.0
         ),
     }
+}
+
+/// The line for [`Finding::HistoryShortened`]. `most_history` must be `None` unless the reader may see all keys.
+pub fn history_shortened(most_history: Option<&PrefixSize>) -> String {
+    let cause = most_history.map(|prefix| format!("; most history is under {prefix}"));
+    format!(
+        "history is shorter than configured, because it would fill the quota, so slow watchers and backups can \
+         miss revisions{}: rewrite keys less often, or raise --quota-backend-bytes",
+        cause.unwrap_or_default()
+    )
 }
 
 fn no_quorum(unreachable: &[NamedMember]) -> String {
@@ -187,6 +198,7 @@ mod tests {
                 FindingKind::ImpairedLearner => ("learner b", "free disk space"),
                 FindingKind::RemoteCondition => ("member b", "stop the copy"),
                 FindingKind::QuotaLow => ("90%", "compact"),
+                FindingKind::HistoryShortened => ("history is shorter", "--quota-backend-bytes"),
                 FindingKind::BackupsStopped => ("member b have stopped", "add space"),
                 FindingKind::BackupRetention => ("member b have a shortened", "add space"),
                 FindingKind::Certificate => ("member b", "replace it"),

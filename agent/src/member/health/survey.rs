@@ -191,6 +191,7 @@ impl SurveyedMember {
         if let Some(shortage) = report.backup_shortage {
             facts.backup_shortages.push((named.clone(), shortage));
         }
+        facts.is_history_shortened |= report.is_history_shortened;
         facts.limits.push((named.clone(), report.limits));
         if let Some(not_after_s) = report.certificate_ends_s {
             facts.certificates.push((named.clone(), Validity { not_before_s: None, not_after_s }));

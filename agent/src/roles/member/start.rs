@@ -28,6 +28,7 @@ use crate::member::auth::Authenticator;
 use crate::member::certificates::Certificates;
 use crate::member::lessor::{CheckpointSettings, Lessor};
 use crate::member::lifecycle::{Lifecycle, State};
+use crate::member::quota_compaction::QuotaCompaction;
 use crate::member::request::RequestRecorder;
 use crate::member::state::AppliedState;
 use crate::member::watch::{Hub, WatchService};
@@ -138,6 +139,10 @@ pub async fn start(
     let source = Arc::new(source);
     let watch_service = WatchService::new(parts.watchers.clone(), source.clone());
     let mut member = Member::new(node, settings::limits(&config), parts, watch_service);
+    if config.has_quota_compaction() {
+        member.quota_compaction =
+            QuotaCompaction::new(member.limits.quota_bytes, config.auto_compaction);
+    }
     member.recorder = recorder;
     member.platform = platform;
     member.cluster_token.clone_from(&config.boot.token);
@@ -208,6 +213,7 @@ fn spawn_background_tasks(tasks: &mut JoinSet<()>, member: &Arc<Member>, config:
     };
     tasks.spawn_boxed(compaction::run_physical(member.clone(), steps));
     tasks.spawn_boxed(compaction::run_auto(member.clone(), config.auto_compaction));
+    tasks.spawn_boxed(compaction::run_near_quota(member.clone()));
     if std::env::var_os(KEEP_LEASES).is_none() {
         tasks.spawn_boxed(lease_expiry::run(member.clone()));
     }

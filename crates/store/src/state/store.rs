@@ -130,6 +130,17 @@ impl Store {
         self.ledger.in_use() + self.v2.bytes_in_use()
     }
 
+    /// The part of [`Self::bytes_in_use`] that is history: replaced versions and deletions of v3 keys.
+    pub fn history_bytes(&self) -> u64 {
+        self.ledger.history()
+    }
+
+    /// The oldest revision at which a compaction frees `wanted_bytes`. If that would free more than `bytes_max`, or there
+    /// is too little history, the newest revision within `bytes_max`. `None` if no such compaction frees anything.
+    pub fn revision_that_frees(&self, wanted_bytes: u64, bytes_max: u64) -> Option<i64> {
+        self.ledger.revision_that_frees(wanted_bytes, bytes_max, self.current)
+    }
+
     /// The keys of the v2 API.
     pub fn v2(&self) -> &v2::Tree {
         &self.v2

@@ -37,6 +37,8 @@ pub fn advise(cluster: &ClusterStatus, now_s: i64) -> Vec<String> {
 fn facts(cluster: &ClusterStatus, now_s: i64) -> Facts<u64> {
     let mut facts = Facts { quorum: quorum(cluster), now_s, ..Facts::default() };
     facts.cluster_ids = cluster.cluster_ids().into_iter().map(|(_, id)| id).collect();
+    facts.is_history_shortened =
+        cluster.members.iter().any(MemberStatus::reports_shortened_history);
     facts.impaired_voters = reported::impaired_voters(cluster);
     // The leader's size is the one that takes effect.
     let desired = cluster.leader().and_then(MemberStatus::desired_size);
@@ -145,6 +147,7 @@ fn lines(finding: Finding<u64>, cluster: &ClusterStatus, now_s: i64) -> Vec<Stri
             vec![format!("{} {fact}: {}", name(id), impairment.remedy())]
         }
         Finding::BackupShortage(id, shortage) => vec![shortage.advice(&name(id))],
+        Finding::HistoryShortened => vec![history_shortened(cluster)],
         Finding::QuotaLow(id, usage) => vec![quota(&name(id), usage)],
         Finding::Certificate { member, not_after_s, .. } => {
             let left = not_after_s.saturating_sub(now_s).div_euclid(DAY_S);
@@ -271,6 +274,19 @@ fn quota(name: &str, usage: QuotaUsage) -> String {
     format!("{name} uses {used} of its {quota} quota: compact, or raise --quota-backend-bytes")
 }
 
+fn history_shortened(cluster: &ClusterStatus) -> String {
+    let cause = cluster.usage.as_ref().and_then(|KeyUsage { v3, .. }| {
+        let (prefix, bytes) = v3.most_history()?;
+        let which = if v3.is_partial { " that this user may read" } else { "" };
+        Some(format!("; most history{which} is under {} ({})", escape(prefix), size(bytes)))
+    });
+    format!(
+        "history is shorter than configured, because it would fill the quota, so slow watchers and backups can \
+         miss revisions{}: rewrite keys less often, or raise --quota-backend-bytes",
+        cause.unwrap_or_default()
+    )
+}
+
 /// The end of the advice for a NOSPACE alarm; `None` if the user may read no key.
 fn largest_prefixes(KeyUsage { v3, v2 }: &KeyUsage) -> Option<String> {
     let name = |(prefix, is_v2, bytes)| {
@@ -389,6 +405,7 @@ mod tests {
                     "m3 is a learner that has caught up".to_owned()
                 }
                 FindingKind::WritesStalled => "writes do not commit".to_owned(),
+                FindingKind::HistoryShortened => "history is shorter".to_owned(),
                 _ => match Impairment::of(kind) {
                     Some(impairment) => format!("m3 {}", impairment.predicate()),
                     None => format!("m1 reports: the text for {}", kind.as_str()),

@@ -13,7 +13,7 @@ use client::details::{BackupReport, Details, DetailsRequest, FindingsRequest, Re
 use client::member_version;
 use client::usage::{DEPTH_DEFAULT, LIMIT_DEFAULT, UsageRequest, UsageResponse, UsageV2Request};
 use futures::future::{join, join_all};
-use health::VoterSet;
+use health::{FindingKind, VoterSet};
 use prost::Message;
 
 use crate::etcdctl::alarm;
@@ -47,7 +47,7 @@ pub struct ClusterStatus {
     pub endpoints: Vec<(String, u64)>,
     /// The active alarms.
     pub alarms: Vec<AlarmMember>,
-    /// During a NOSPACE alarm, the space taken by the keys that the user may read.
+    /// During a NOSPACE alarm or while the history is shortened, the space taken by the keys that the user may read.
     pub usage: Option<KeyUsage>,
     /// Too few voters respond to the client, but a linearizable read has shown that there is a quorum.
     pub has_hidden_quorum: bool,
@@ -135,7 +135,8 @@ impl<'a> StatusPoller<'a> {
         let alarms = alarm::ask(any, AlarmAction::Get, AlarmMember::default()).await;
         let alarms = alarms.map(|answer| answer.message.alarms).unwrap_or_default();
         let is_full = alarms.iter().any(|alarm| alarm.alarm() == AlarmType::Nospace);
-        let usage = if is_full { self.usage(&members).await } else { None };
+        let is_shortened = members.iter().any(MemberStatus::reports_shortened_history);
+        let usage = if is_full || is_shortened { self.usage(&members).await } else { None };
         let has_hidden_quorum = self.has_hidden_quorum(&members).await;
         Ok(ClusterStatus { cluster, members, endpoints, alarms, usage, has_hidden_quorum })
     }
@@ -323,6 +324,12 @@ impl<'a> StatusPoller<'a> {
 }
 
 impl MemberStatus {
+    /// Whether the member's findings say that the history is shorter than configured.
+    pub fn reports_shortened_history(&self) -> bool {
+        let mut findings = self.findings.iter().flatten().flatten();
+        findings.any(|finding| finding.kind == FindingKind::HistoryShortened.as_str())
+    }
+
     /// The member's status, if it responded.
     pub fn answer(&self) -> Option<&StatusResponse> {
         self.status.as_ref()?.as_ref().ok()

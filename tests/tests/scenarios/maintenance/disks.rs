@@ -170,9 +170,10 @@ pub async fn without_a_retention_history_stays(kubelet: Kubelet) {
 
 const VALUE_BYTES: usize = 200_000;
 
-/// Fills the quota with versions of one key. Returns the first version's revision.
+/// Turns quota compaction off, and fills the quota with versions of one key. Returns the first version's revision.
 async fn use_up_quota(kubelet: &Kubelet, pods: &[Pod]) -> i64 {
     set_all(pods, "ETCD_QUOTA_BACKEND_BYTES", &(10 * VALUE_BYTES).to_string());
+    set_all(pods, "ETCD_QUOTA_COMPACTION", "off");
     kubelet.start(pods).await;
     let first = put(&pods[0], VALUE_BYTES).await.unwrap();
     let refused =

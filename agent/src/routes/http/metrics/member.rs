@@ -92,6 +92,8 @@ fn database(member: &Member, e: &mut DescriptorEncoder<'_>) -> fmt::Result {
     gauge(e, "etcd_server_quota_backend_bytes", "Database quota in bytes, -1 for none", quota)?;
     let is_low = flag(member.quota.is_low(member.applied.bytes_in_use()));
     gauge(e, "quorate_quota_low", "Whether the database is close to its quota", is_low)?;
+    let help = "Compactions that this member has made to stay below its quota";
+    counter(e, "quorate_quota_compactions", help, member.quota_compaction.compactions() as f64)?;
     let reads = member.long_reads_under_way() as f64;
     let help = "Large or disk-backed reads in progress";
     gauge(e, "etcd_mvcc_db_open_read_transactions", help, reads)?;

@@ -28,6 +28,7 @@ fn report() -> Report {
         certificate_ends_s: Some(NOW_S + 90 * DAY_S),
         waits: Vec::new(),
         backup_shortage: None,
+        is_history_shortened: false,
         limits: health::LimitCounts::default(),
     }
 }
