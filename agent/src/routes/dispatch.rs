@@ -15,7 +15,7 @@ use transport::rpc::caller::Connection;
 use transport::rpc::method::{Method, is_call, unknown_text};
 use transport::rpc::response_body::Answer;
 use transport::rpc::status;
-use transport::shedding::Shedding;
+use transport::shedding::{Shedding, Turn};
 
 /// The service that handles all client requests of a member.
 #[derive(Clone)]
@@ -39,6 +39,12 @@ impl Service for Routes {
 
     fn shedding(&self) -> watch::Receiver<Shedding> {
         self.0.node.shedding()
+    }
+
+    fn turn(&self) -> Turn {
+        let (own, members) = (self.0.node.member_id(), self.0.node.members());
+        let rank = members.iter().filter(|member| member.id.0 < own.0).count();
+        Turn { rank, servers: members.len() }
     }
 }
 

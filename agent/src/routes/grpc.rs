@@ -39,16 +39,40 @@ pub async fn serve(
     method: Method,
     request: Request<Incoming>,
 ) -> Response<Answer> {
-    if shedding::refuses_call(&member, method, request.headers()) {
-        return shedding::refusal();
-    }
     let (head, body) = request.into_parts();
     let caller = Caller::grpc(connection, &head.headers);
+    if shedding::may_refuse(&member) {
+        return Box::pin(serve_unless_refused(&member, method, &caller, body)).await;
+    }
     match method.kind() {
-        Kind::Unary => unary(&member, method, &caller, body).await,
+        Kind::Unary => unary(&member, method, &caller, UnaryRequest::Unread(body)).await,
         Kind::ServerStream | Kind::BidiStream => {
             Box::pin(stream(&member, method, &caller, RequestBody::Network(body))).await
         }
+    }
+}
+
+/// The message of a unary call.
+enum UnaryRequest {
+    Unread(Incoming),
+    Read(Result<Bytes, Failure>),
+}
+
+async fn serve_unless_refused(
+    member: &Arc<Member>,
+    method: Method,
+    caller: &Caller<'_>,
+    mut body: Incoming,
+) -> Response<Answer> {
+    if method.kind() != Kind::Unary {
+        let serve = stream(member, method, caller, RequestBody::Network(body));
+        return shedding::steer(member, method, caller, &[], serve).await;
+    }
+    let read = read_message::read(&mut body, member.limits.message_bytes_max()).await;
+    let serve = unary(member, method, caller, UnaryRequest::Read(read.clone()));
+    match read {
+        Ok(message) => shedding::steer(member, method, caller, &message, serve).await,
+        Err(_) => serve.await,
     }
 }
 
@@ -56,14 +80,14 @@ async fn unary(
     member: &Member,
     method: Method,
     caller: &Caller<'_>,
-    mut body: Incoming,
+    mut request: UnaryRequest,
 ) -> Response<Answer> {
     let mut context = RequestContext::of_call(member, method, caller);
     let (outcome, trace) = {
         let clock = context.stage_clock();
         // Passed by reference: a future moved into another takes its size twice there, and is copied on every
         // call.
-        let answer = pin!(answer_in_time(member, method, caller, &mut context, &mut body));
+        let answer = pin!(answer_in_time(member, method, caller, &mut context, &mut request));
         request_stages::timed(clock, answer).await
     };
     let outcome = outcome.map_err(|failure| older_clients::adapt(failure, caller.headers));
@@ -73,7 +97,6 @@ async fn unary(
         Err(failure) if failure.is_unprocessed && admission::is_one_step(method) => {
             status::unprocessed(&failure)
         }
-        Err(failure) if shedding::is_refused(member, method, &failure) => shedding::refusal(),
         Err(failure) => status::failure(failure.code, &failure.text),
     }
 }
@@ -83,9 +106,9 @@ async fn answer_in_time(
     method: Method,
     caller: &Caller<'_>,
     context: &mut RequestContext<'_>,
-    body: &mut Incoming,
+    request: &mut UnaryRequest,
 ) -> Result<Reply, Failure> {
-    let answer = pin!(answer(member, method, caller, context, body));
+    let answer = pin!(answer(member, method, caller, context, request));
     match metadata::timeout(caller.headers) {
         None => answer.await,
         Some(timeout) => tokio::time::timeout(timeout, answer)
@@ -99,13 +122,15 @@ async fn answer(
     method: Method,
     caller: &Caller<'_>,
     context: &mut RequestContext<'_>,
-    body: &mut Incoming,
+    request: &mut UnaryRequest,
 ) -> Result<Reply, Failure> {
-    let raw = read_message::read(body, member.limits.message_bytes_max()).await?;
+    let raw = match request {
+        UnaryRequest::Unread(body) => {
+            read_message::read(body, member.limits.message_bytes_max()).await?
+        }
+        UnaryRequest::Read(read) => read.clone()?,
+    };
     request_stages::passed(Stage::Message);
-    if method == Method::Range {
-        shedding::admit_range(member, &raw, caller.headers)?;
-    }
     let access = admit(member, method, caller, context, &raw).await?;
     match method {
         Method::Range => kv::range(member, &access, raw).await,

@@ -1,103 +1,114 @@
 //! Which requests a member refuses while it sends its clients to the other members.
 //!
-//! A refused request has had no effect. `transport::shedding` describes how its client comes to repeat it elsewhere.
+//! A refused request has had no effect. `transport::shedding` decides which clients can repeat it elsewhere.
+
+use std::future::pending;
+use std::time::Duration;
 
 use api::Error;
-use api::etcdserverpb::RangeRequest;
-use http::header::CONNECTION;
-use http::{HeaderMap, Request, Response};
-use prost::Message;
+use http::{HeaderMap, HeaderValue, Response, StatusCode};
 
 use crate::member::{Member, admission};
+use transport::rpc::caller::{Caller, Connection};
 use transport::rpc::metadata;
 use transport::rpc::method::Method;
 use transport::rpc::response_body::Answer;
-use transport::rpc::status::{self, Failure};
-use transport::shedding::Shedding;
+use transport::rpc::status;
+use transport::shedding::{CallSummary, REFUSED, Shedding, declared_alternative};
+
+/// A call that waits for a leader is refused when this much of its time is left, which is enough for another member.
+const REPEAT_TIME: Duration = Duration::from_secs(1);
+
+/// etcd's request timeout is this plus two election timeouts.
+const REQUEST_TIMEOUT_BASE: Duration = Duration::from_secs(5);
+
+/// Whether a gRPC call that arrives now may be refused, at once or after a wait.
+pub fn may_refuse(member: &Member) -> bool {
+    member.node.is_shedding() || !member.has_leader()
+}
 
 /// The response that makes the transport refuse a request.
 pub fn refusal() -> Response<Answer> {
     status::unprocessed(&Error::NotProposed.into())
 }
 
-/// Whether a call is refused before its message is read. [`admit_range`] decides on a range request.
-pub fn refuses_call(member: &Member, method: Method, headers: &HeaderMap) -> bool {
-    let shedding = member.node.shedding_now();
-    if shedding == Shedding::Off || gets_no_leader_error(member, headers) {
-        return false;
+/// Runs `serve`, which handles a gRPC call, unless the call is refused. `message` is empty for a stream.
+pub async fn steer(
+    member: &Member,
+    method: Method,
+    caller: &Caller<'_>,
+    message: &[u8],
+    serve: impl Future<Output = Response<Answer>>,
+) -> Response<Answer> {
+    let call = CallSummary::of(method, caller.headers, message);
+    if !keeps_stream(member, method, caller.headers)
+        && caller.connection.steering.refuses(call, caller.headers).await
+    {
+        return refusal();
     }
-    match method {
-        Method::Range => false,
-        // An operator asks this very member.
-        Method::Status
-        | Method::Alarm
-        | Method::Snapshot
-        | Method::Defragment
-        | Method::Hash
-        | Method::HashKv
-        | Method::MoveLeader
-        | Method::MemberList
-        | Method::HealthCheck
-        | Method::HealthWatch
-        | Method::HealthList
-        | Method::Usage
-        | Method::UsageV2
-        | Method::Top
-        | Method::LimitList => false,
-        // That operator may have to log in first, which works while the member applies entries.
-        Method::Authenticate => {
-            let condition = member.node.condition();
-            condition.is_leaderless || condition.is_lagging
+    // Marked before `serve` is first polled. A command goes only to a leader that this channel has named.
+    let mut leadership = member.node.leadership();
+    let is_leaderless = leadership.borrow_and_update().leader.is_none();
+    let refused_after_wait = async {
+        if is_leaderless
+            && admission::is_one_step(method)
+            && let Some(wait) = leader_wait(member, caller.headers)
+        {
+            tokio::time::sleep(wait).await;
+            let has_had_no_leader = matches!(leadership.has_changed(), Ok(false));
+            if has_had_no_leader
+                && caller.connection.steering.refuses_after_wait(call, caller.headers)
+            {
+                return;
+            }
         }
-        Method::Watch | Method::RangeStream | Method::ElectionObserve => {
-            shedding == Shedding::AllCalls
+        pending().await
+    };
+    tokio::select! {
+        biased;
+        response = serve => response,
+        () = refused_after_wait => refusal(),
+    }
+}
+
+/// Refuses a request for keys through the JSON gateway or the v2 API; `None` if the request is served.
+pub fn refuse_http(
+    member: &Member,
+    connection: &Connection,
+    headers: &HeaderMap,
+) -> Option<Response<Answer>> {
+    if !member.node.is_shedding() {
+        return None;
+    }
+    match declared_alternative(headers) {
+        Some(true) => {
+            let mut response = Response::new(Answer::Empty);
+            *response.status_mut() = StatusCode::SERVICE_UNAVAILABLE;
+            response.headers_mut().insert(REFUSED, HeaderValue::from_static("true"));
+            Some(response)
         }
-        _ => true,
+        // Patroni and similar clients try another member only if they get no response.
+        None if connection.steering.is_outdated() => Some(refusal()),
+        Some(false) | None => None,
     }
 }
 
-/// Refuses a linearizable range request. A serializable one asks for this member's data, however old.
-///
-/// # Errors
-/// One for which [`is_refused`] holds.
-pub fn admit_range(member: &Member, raw: &[u8], headers: &HeaderMap) -> Result<(), Error> {
-    if !member.node.is_shedding() || gets_no_leader_error(member, headers) {
-        return Ok(());
-    }
-    if RangeRequest::decode(raw).is_ok_and(|request| !request.serializable) {
-        return Err(Error::NotProposed);
-    }
-    Ok(())
+/// Whether a client with its own failover keeps a stream here although it has another endpoint. Not every caller in
+/// `quoratectl` reopens a stream that is refused.
+fn keeps_stream(member: &Member, method: Method, headers: &HeaderMap) -> bool {
+    let is_served = match method {
+        Method::Snapshot => true,
+        Method::Watch => member.node.shedding_now() != Shedding::AllCalls,
+        _ => false,
+    };
+    is_served && declared_alternative(headers).is_some()
 }
 
-/// Whether a call that has ended with `failure` had no effect, and should be repeated on another member.
-pub fn is_refused(member: &Member, method: Method, failure: &Failure) -> bool {
-    failure.is_not_proposed && admission::is_one_step(method) && member.node.is_shedding()
-}
-
-/// Whether a request of the v2 API is refused.
-pub fn refuses_v2<B>(member: &Member, request: &Request<B>) -> bool {
-    let shedding = member.node.shedding_now();
-    if shedding == Shedding::Off || is_single_request(request.headers()) {
-        return false;
-    }
-    let path = request.uri().path();
-    if !path.starts_with("/v2/keys") && !path.starts_with("/v2/auth") {
-        return false;
-    }
-    let mut parameters = request.uri().query().unwrap_or_default().split('&');
-    let is_quorum_read = parameters.any(|parameter| parameter.eq_ignore_ascii_case("quorum=true"));
-    let needs_quorum = !request.method().is_safe() || is_quorum_read;
-    needs_quorum || shedding == Shedding::AllCalls
-}
-
-/// Whether an HTTP/1 client keeps no connection, as a script does. Such a client gets the best response that this
-/// member has, because a closed connection would tell it nothing.
-pub fn is_single_request(headers: &HeaderMap) -> bool {
-    headers.get(CONNECTION).is_some_and(|value| value.as_bytes().eq_ignore_ascii_case(b"close"))
-}
-
-/// Whether the client has asked for etcd's "no leader" error, and gets it now.
-fn gets_no_leader_error(member: &Member, headers: &HeaderMap) -> bool {
-    metadata::requires_leader(headers) && !member.has_leader()
+/// How long a call waits for a leader before it may be refused. `None` if the call has too little time for that, as the
+/// repetition of such a call has.
+fn leader_wait(member: &Member, headers: &HeaderMap) -> Option<Duration> {
+    let request_timeout =
+        REQUEST_TIMEOUT_BASE + 2 * Duration::from_millis(member.limits.election_ms);
+    let timeout = metadata::timeout(headers).unwrap_or(request_timeout);
+    timeout.min(request_timeout).checked_sub(REPEAT_TIME)
 }

@@ -80,7 +80,7 @@ fn after_a_timeout_the_next_call_goes_to_the_next_member() {
 #[test]
 fn an_unprocessed_write_goes_to_the_next_member_which_the_client_then_keeps() {
     block_on(async {
-        for behaviour in [Behaviour::Shed, Behaviour::ExcludeByGoAway] {
+        for behaviour in [Behaviour::Steer, Behaviour::Shed, Behaviour::ExcludeByGoAway] {
             let first = Forwarder::to(&FakeMember::start(behaviour).await.address).await;
             let other = FakeMember::start(Behaviour::Serve).await;
             let client = client(&[&first.address, &other.address]);
@@ -89,6 +89,21 @@ fn an_unprocessed_write_goes_to_the_next_member_which_the_client_then_keeps() {
             }
             assert_eq!((first.connections(), other.requests()), (1, 3), "{behaviour:?}");
         }
+    })
+    .unwrap();
+}
+
+#[test]
+fn a_member_that_sheds_serves_once_no_other_endpoint_is_left() {
+    block_on(async {
+        let first = FakeMember::start(Behaviour::Steer).await;
+        let second = FakeMember::start(Behaviour::Steer).await;
+        put(&client(&[&first.address]), LONG).await.unwrap();
+        assert_eq!(first.requests(), 1);
+        put(&client(&[&first.address, &second.address]), LONG).await.unwrap();
+        assert_eq!((first.requests(), second.requests()), (2, 1));
+        put(&client(&[&first.address, "unix:///nonexistent/quorate.sock"]), LONG).await.unwrap();
+        assert_eq!(first.requests(), 4);
     })
     .unwrap();
 }

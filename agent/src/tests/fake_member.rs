@@ -13,6 +13,7 @@ use hyper::service::service_fn;
 use hyper_util::rt::TokioIo;
 use parking_lot::Mutex;
 use tokio::net::{TcpListener, TcpStream};
+use transport::shedding::{REFUSED, declared_alternative};
 
 /// A gRPC message without fields.
 pub(crate) const EMPTY_MESSAGE: Bytes = Bytes::from_static(&[0; 5]);
@@ -23,6 +24,9 @@ pub(crate) enum Behaviour {
     Serve,
     /// HTTP/2: GOAWAY and `REFUSED_STREAM`. HTTP/1: closes the connection without a response. `/readyz` fails.
     Shed,
+    /// As `Shed`, but it refuses only the requests of a client that has declared an alternative, and with a response
+    /// over HTTP/1. `Shed` is a member of 0.5.
+    Steer,
     /// HTTP/2 only: a GOAWAY whose last stream ID excludes the call.
     ExcludeByGoAway,
     /// HTTP/2 only: a GOAWAY that includes the call, and then the end of the connection.
@@ -89,9 +93,9 @@ impl FakeMember {
         }
         let mut open = Vec::new();
         while let Some(Ok((request, mut respond))) = connection.accept().await {
-            match self.count_request() {
+            match self.count_request(request.headers()) {
                 Behaviour::Serve => respond_to_call(request.uri().path(), &mut respond),
-                Behaviour::Shed => {
+                Behaviour::Shed | Behaviour::Steer => {
                     connection.graceful_shutdown();
                     respond.send_reset(Reason::REFUSED_STREAM);
                     continue;
@@ -111,15 +115,25 @@ impl FakeMember {
             if state.behaviour != Behaviour::Serve {
                 *response.status_mut() = StatusCode::SERVICE_UNAVAILABLE;
             }
-        } else if self.count_request() != Behaviour::Serve {
-            return Err("shedding");
+            return Ok(response);
+        }
+        match self.count_request(request.headers()) {
+            Behaviour::Serve => {}
+            Behaviour::Steer => {
+                *response.status_mut() = StatusCode::SERVICE_UNAVAILABLE;
+                response.headers_mut().insert(REFUSED, HeaderValue::from_static("true"));
+            }
+            _ => return Err("shedding"),
         }
         Ok(response)
     }
 
-    fn count_request(&self) -> Behaviour {
+    fn count_request(&self, headers: &HeaderMap) -> Behaviour {
         let mut state = self.state.lock();
         state.requests += 1;
+        if state.behaviour == Behaviour::Steer && declared_alternative(headers) != Some(true) {
+            return Behaviour::Serve;
+        }
         state.behaviour
     }
 }

@@ -12,6 +12,7 @@ use http::{HeaderMap, Request, Response, Uri};
 use tokio::sync::Mutex;
 use tokio::task::LocalSet;
 use tokio::time::timeout;
+use transport::shedding;
 
 use crate::cause::{Cause, CauseKind, REFUSED};
 use crate::connect::open;
@@ -116,7 +117,7 @@ impl Channel {
     /// # Errors
     /// As [`CallError`] says; after a transport error the next call connects anew.
     pub async fn ask(&self, method: Method, frame: Bytes, keep: Keep) -> Result<Reply, CallError> {
-        Ok(self.attempt(method, frame, keep).await?)
+        Ok(self.attempt(method, frame, keep, false).await?)
     }
 
     /// Opens a stream.
@@ -124,24 +125,36 @@ impl Channel {
     /// # Errors
     /// As [`CallError`] says; after a transport error the next call connects anew.
     pub async fn stream(&self, method: Method) -> Result<Stream, CallError> {
+        self.attempt_stream(method, false).await
+    }
+
+    /// As [`stream`](Self::stream). With `has_alternative`, a member that sheds its clients may refuse the stream.
+    pub(crate) async fn attempt_stream(
+        &self,
+        method: Method,
+        has_alternative: bool,
+    ) -> Result<Stream, CallError> {
         let SharedConnection { mut sender, state } = self.ready().await?;
-        let opened = sender.send_request(self.request(method), false);
+        let opened = sender.send_request(self.request(method, has_alternative), false);
         let (head, send) = opened.inspect_err(|_| state.retire())?;
         Ok(Stream::new(send, head, state))
     }
 
-    /// As [`ask`](Self::ask), but the error tells whether the server may have processed the request.
+    /// As [`ask`](Self::ask), but the error tells whether the server may have processed the request. With
+    /// `has_alternative`, a member that sheds its clients refuses the call.
     pub(crate) async fn attempt(
         &self,
         method: Method,
         frame: Bytes,
         keep: Keep,
+        has_alternative: bool,
     ) -> Result<Reply, AttemptError> {
         let ready = self.ready().await;
         let SharedConnection { sender, state } = ready.map_err(AttemptError::Unprocessed)?;
         let mut wait = ResponseWait::new(Arc::clone(&state));
         wait.begin();
-        let outcome = self.exchange(sender, method, frame, keep).await;
+        let outcome =
+            self.exchange(sender, self.request(method, has_alternative), frame, keep).await;
         wait.end();
         if let Err(AttemptError::Unprocessed(error) | AttemptError::Failed(error)) = &outcome
             && error.is_transport()
@@ -154,11 +167,11 @@ impl Channel {
     async fn exchange(
         &self,
         mut sender: SendRequest<Bytes>,
-        method: Method,
+        request: Request<()>,
         frame: Bytes,
         keep: Keep,
     ) -> Result<Reply, AttemptError> {
-        let opened = sender.send_request(self.request(method), false);
+        let opened = sender.send_request(request, false);
         let (head, mut send) = opened.map_err(|error| AttemptError::Failed(error.into()))?;
         send.send_data(frame, true).map_err(|error| AttemptError::Failed(error.into()))?;
         match head.await {
@@ -172,7 +185,7 @@ impl Channel {
         }
     }
 
-    fn request(&self, method: Method) -> Request<()> {
+    fn request(&self, method: Method, has_alternative: bool) -> Request<()> {
         let mut request = Request::new(());
         *request.method_mut() = http::Method::POST;
         *request.uri_mut() = self.uris[method as usize].clone();
@@ -182,6 +195,7 @@ impl Channel {
         for (name, value) in &*self.metadata.borrow() {
             headers.insert(name, value.clone());
         }
+        shedding::declare_alternative(headers, has_alternative);
         request
     }
 

@@ -11,7 +11,7 @@ use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use http::header::HeaderValue;
 use prost::Message;
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use crate::error::AttemptError;
 use crate::status::not_found_as_unimplemented;
@@ -27,6 +27,9 @@ const RETRY_PAUSE: Duration = Duration::from_millis(100);
 /// member a new connection.
 const REFUSAL_PAUSE_MAX: Duration = Duration::from_millis(500);
 
+/// How long an endpoint that has failed or refused a call counts as tried. Enough to try every other endpoint.
+const TRIED_FOR: Duration = Duration::from_secs(10);
+
 const UNAVAILABLE: u32 = 14;
 
 /// A client of a cluster. Lives on a `LocalSet`, as its channels do.
@@ -35,12 +38,18 @@ const UNAVAILABLE: u32 = 14;
 /// or is harmless to repeat. Any other write with an unknown outcome is not retried. After a call has timed out, the
 /// next call starts at the next endpoint.
 ///
+/// A member that sheds its clients refuses a call only while this client has another endpoint to try.
+///
 /// A refusal by a rate limit causes no failover, which would spread the excess load over all members. A read is retried
 /// at the same endpoint with backoff, and a write fails.
 pub struct Client {
     channels: Vec<Channel>,
     /// Index of the channel that is tried first.
     current: Cell<usize>,
+    /// When the client last moved past each channel.
+    left_at: Vec<Cell<Option<Instant>>>,
+    /// See [`Self::set_alternative_known`].
+    is_alternative_known: Cell<bool>,
     /// User name and password, for renewing the token.
     login: RefCell<Option<AuthenticateRequest>>,
     /// The current token, if this client obtained it.
@@ -52,7 +61,15 @@ impl Client {
     pub fn new(channels: Vec<Channel>) -> Self {
         assert!(!channels.is_empty(), "a client needs an endpoint");
         let (login, token) = (RefCell::new(None), RefCell::new(None));
-        let client = Self { channels, current: Cell::new(0), login, token };
+        let left_at = vec![Cell::new(None); channels.len()];
+        let client = Self {
+            channels,
+            current: Cell::new(0),
+            left_at,
+            is_alternative_known: Cell::new(false),
+            login,
+            token,
+        };
         let version = HeaderValue::try_from(Version::own().short()).expect("digits and a dot");
         client.add_metadata("client-api-version", &version);
         client
@@ -61,6 +78,12 @@ impl Client {
     /// The number of endpoints; at least 1.
     pub fn endpoint_count(&self) -> usize {
         self.channels.len()
+    }
+
+    /// Says whether the caller can turn to members beyond these endpoints. If so, a member that sheds its clients
+    /// refuses every call.
+    pub fn set_alternative_known(&self, is_known: bool) {
+        self.is_alternative_known.set(is_known);
     }
 
     /// Sends this metadata with every later call, on all endpoints.
@@ -123,7 +146,8 @@ impl Client {
         let opening = async {
             loop {
                 let place = self.connected_until(&last).await;
-                match self.channels[place].stream(method).await {
+                match self.channels[place].attempt_stream(method, self.has_alternative(place)).await
+                {
                     Err(error) if error.is_transport() => {
                         self.skip_endpoint(place, &error, &last, RETRY_PAUSE).await
                     }
@@ -158,7 +182,9 @@ impl Client {
         loop {
             let place = self.connected_until(last).await;
             awaited.set(Some(place));
-            let outcome = self.channels[place].attempt(method, frame.clone(), Keep::Whole).await;
+            let (channel, has_alternative) = (&self.channels[place], self.has_alternative(place));
+            let outcome =
+                channel.attempt(method, frame.clone(), Keep::Whole, has_alternative).await;
             let error = match outcome {
                 Ok(reply) => return Ok(reply.message),
                 Err(AttemptError::Unprocessed(error)) => {
@@ -225,7 +251,21 @@ impl Client {
     }
 
     fn move_past(&self, place: usize) {
+        self.left_at[place].set(Some(Instant::now()));
         self.current.set((place + 1) % self.channels.len());
+    }
+
+    /// Whether another endpoint is worth trying if the one at `place` refuses a call. Not if the client has come back
+    /// to `place`, because it then could not connect to the others or did no better there.
+    fn has_alternative(&self, place: usize) -> bool {
+        if self.is_alternative_known.get() {
+            return true;
+        }
+        let is_tried = |place: usize| {
+            self.left_at[place].get().is_some_and(|left_at| left_at.elapsed() < TRIED_FOR)
+        };
+        let mut others = (0..self.channels.len()).filter(|other| *other != place);
+        !is_tried(place) && others.any(|other| !is_tried(other))
     }
 
     async fn connected_until(&self, last: &RefCell<Cause>) -> usize {

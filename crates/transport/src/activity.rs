@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use bytes::Buf;
 use http_body::{Body, Frame as BodyFrame, SizeHint};
-use tokio::sync::{Notify, watch};
+use tokio::sync::watch;
 use tonic::Status;
 
 use super::backlog::UnsentBytes;
@@ -27,8 +27,6 @@ pub struct Activity {
     calls: AtomicUsize,
     has_answered: AtomicBool,
     closes: watch::Sender<bool>,
-    /// Tells the connection that a call is about to be refused.
-    pub(crate) refusing: Notify,
 }
 
 thread_local! {
@@ -83,9 +81,8 @@ impl Call {
         Self(activity)
     }
 
-    /// Announces the refusal of this call, and waits up to `limit` until the connection starts its graceful shutdown.
+    /// Waits up to `limit` until the connection starts its graceful shutdown.
     pub async fn connection_closes(&self, limit: Duration) {
-        self.0.refusing.notify_one();
         let mut closes = self.0.closes.subscribe();
         // The caller continues even after a timeout.
         let _ = tokio::time::timeout(limit, closes.wait_for(|closes| *closes)).await;

@@ -16,18 +16,18 @@ use super::activity::{Activity, CallBody};
 use super::http1_timeouts::{Ended, Timeouts};
 use super::listener::DRAIN_MAX;
 use super::rejections::Rejections;
-use super::shedding::{self, HTTP1_DRAIN_MAX, Shedding};
+use super::shedding::Steering;
 
 const BUFFER_BYTES_MAX: usize = 64 << 10;
 
-/// Serves the connection until the client closes it or times out, or the member stops or sheds all calls. A request in
-/// progress may then finish.
+/// Serves the connection until the client closes it or times out, or `steering` ends it, or the member stops. After a
+/// stop, a request in progress may finish.
 pub async fn serve<S, H, F>(
     stream: S,
     rejections: Rejections,
     handler: H,
     mut stop: watch::Receiver<bool>,
-    mut shedding: watch::Receiver<Shedding>,
+    steering: Arc<Steering>,
 ) where
     S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
     H: Fn(Request<Incoming>, Arc<Activity>) -> F,
@@ -36,7 +36,10 @@ pub async fn serve<S, H, F>(
     let activity = Arc::<Activity>::default();
     let mut timeouts = Timeouts::new(activity.clone());
     let stream = TokioIo::new(timeouts.track(stream));
-    let service = service_fn(|request| handler(request, activity.clone()));
+    let service = service_fn(|request| {
+        steering.http1_request_begins();
+        handler(request, activity.clone())
+    });
     let connection = http1::Builder::new()
         // See `http1_timeouts`.
         .header_read_timeout(None)
@@ -48,21 +51,15 @@ pub async fn serve<S, H, F>(
     let mut connection = std::pin::pin!(connection);
     let mut logging = connection.as_mut().inspect_err(|error| rejections.log_violation(error));
     let logging = Pin::new(&mut logging);
-    let is_shed = tokio::select! {
+    tokio::select! {
         ended = timeouts.drive(logging) => match ended {
             Ended::Over | Ended::Slow => return,
-            Ended::Idle => false,
+            Ended::Idle => {}
         },
-        _ = stop.wait_for(|stop| *stop) => false,
-        () = shedding::calls_must_end(&mut shedding) => true,
-    };
-    connection.as_mut().graceful_shutdown();
-    if is_shed {
-        tokio::select! {
-            _ = tokio::time::timeout(HTTP1_DRAIN_MAX, connection.as_mut()) => return,
-            _ = stop.wait_for(|stop| *stop) => {}
-        }
+        _ = stop.wait_for(|stop| *stop) => {}
+        () = steering.http1_request_must_end(|| activity.has_calls()) => return,
     }
+    connection.as_mut().graceful_shutdown();
     let _ = tokio::time::timeout(DRAIN_MAX, connection).await;
 }
 
@@ -102,7 +99,7 @@ mod tests {
             let answer = Response::new(Answer::Full(Bytes::from_static(BODY)));
             Ok(answer.map(|answer| call.answer(answer)))
         };
-        tokio::spawn(serve(server, Rejections::default(), handler, stopped, shedding::never()));
+        tokio::spawn(serve(server, Rejections::default(), handler, stopped, Arc::default()));
         Client { stream, stop }
     }
 

@@ -1,11 +1,13 @@
 //! Listens on the client addresses and serves every connection that comes in.
 
+use std::net::SocketAddr;
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
 use http::{Request, Response, Version};
 use hyper::body::Incoming;
+use parking_lot::Mutex;
 use tls::{AcceptPolicy, AcceptedConnection, HandshakeSlot, HandshakeSlots};
 use tokio::sync::{mpsc, watch};
 use tokio::time::Instant;
@@ -18,7 +20,7 @@ use super::detect::{Protocol, Rewind, recognize};
 use super::http2::{self, Closing};
 use super::open_files::{self, Slots};
 use super::rejections::Rejections;
-use super::shedding::{self, READY_FOR, SETTINGS_DELAY, Shedding};
+use super::shedding::{self, Refusals, Shedding, Steering, Turn};
 use super::socket::{Listening, Socket};
 use super::threads::ConnectionThreads;
 use crate::rpc::caller::Connection;
@@ -97,6 +99,11 @@ pub trait Service: Clone + Send + Sync + 'static {
     fn shedding(&self) -> watch::Receiver<Shedding> {
         shedding::never()
     }
+
+    /// When this server becomes ready on new connections while it sheds its clients.
+    fn turn(&self) -> Turn {
+        Turn::default()
+    }
 }
 
 /// Serves connections until told to stop, then lets what is in progress finish.
@@ -107,6 +114,7 @@ pub struct Acceptor<S> {
     slots: Slots,
     openings: Arc<HandshakeSlots>,
     rejections: Rejections,
+    refusals: Arc<Mutex<Refusals>>,
     threads: Arc<ConnectionThreads>,
     stop: watch::Receiver<bool>,
 }
@@ -127,6 +135,7 @@ impl<S: Service> Acceptor<S> {
             slots,
             openings,
             rejections: Rejections::default(),
+            refusals: Arc::default(),
             threads,
             stop,
         }
@@ -184,7 +193,7 @@ impl<S: Service> Acceptor<S> {
     /// moved to another runtime.
     pub(super) async fn adopt(&self, mut opened: DetectedConnection, port: Port) {
         let mut admission = Admission::new(self.slots.clone(), port, None);
-        let Some(slot) = admission.admit(opened.connection.address).await else { return };
+        let Some(slot) = admission.admit(opened.address).await else { return };
         let evicted = slot.evicted();
         opened.stream.hold(slot);
         let serving = self.clone().serve(opened, port);
@@ -226,11 +235,16 @@ impl<S: Service> Acceptor<S> {
     }
 
     async fn serve(self, opened: DetectedConnection, port: Port) {
-        let DetectedConnection { protocol, mut stream, connection } = opened;
-        let mut shedding =
+        let DetectedConnection { protocol, mut stream, common_name, is_secure, address } = opened;
+        let shedding =
             if port == Port::Metrics { shedding::never() } else { self.service.shedding() };
-        let is_shedding = *shedding.borrow_and_update() != Shedding::Off;
-        let is_secure = connection.is_secure;
+        let client = address.map(|address| address.ip());
+        let steering = Arc::new(Steering::new(shedding, self.refusals, client));
+        if protocol == Protocol::Http2 && steering.is_shedding() {
+            let turn = self.service.turn();
+            Box::pin(steering.withhold_settings(turn, stream.read_until_request())).await;
+        }
+        let connection = Connection { common_name, is_secure, address, steering: steering.clone() };
         let rejections = self.rejections.of_client(connection.address);
         let handler = Handler { service: self.service, port, connection: Arc::new(connection) };
         match protocol {
@@ -238,14 +252,11 @@ impl<S: Service> Acceptor<S> {
                 // hyper reserves space for the handler's future for the life of the connection, which can be hours for
                 // a long poll. Boxing allocates that memory only while a request is being handled.
                 let handler = |request, activity| Box::pin(handler.clone().call(request, activity));
-                Box::pin(super::http1::serve(stream, rejections, handler, self.stop, shedding))
+                Box::pin(super::http1::serve(stream, rejections, handler, self.stop, steering))
                     .await;
             }
             Protocol::Http2 => {
-                let mut closing = Closing { stop: self.stop, shedding, ready_until: None };
-                if is_shedding {
-                    closing.ready_until = Box::pin(withhold_settings(&mut stream)).await;
-                }
+                let closing = Closing { stop: self.stop, steering };
                 let handler = |request, activity| handler.clone().call(request, activity);
                 Box::pin(http2::serve(
                     stream,
@@ -262,15 +273,6 @@ impl<S: Service> Acceptor<S> {
     }
 }
 
-/// Keeps a client that waits for the server's SETTINGS from counting the connection as ready, and returns until when it
-/// may then use the connection. `None` for a client that does not wait, which balances no load by that rule.
-async fn withhold_settings(stream: &mut Rewind<tls::Stream<Socket>>) -> Option<Instant> {
-    match tokio::time::timeout(SETTINGS_DELAY, stream.read_until_request()).await {
-        Ok(()) => None,
-        Err(_) => Some(Instant::now() + READY_FOR),
-    }
-}
-
 /// The steps that a connection goes through before its first request.
 #[derive(Clone)]
 pub(super) struct Handshake {
@@ -283,7 +285,10 @@ pub(super) struct Handshake {
 pub(super) struct DetectedConnection {
     protocol: Protocol,
     pub(super) stream: Rewind<tls::Stream<Socket>>,
-    connection: Connection,
+    /// As in [`Connection`].
+    common_name: Option<Arc<str>>,
+    is_secure: bool,
+    address: Option<SocketAddr>,
 }
 
 impl Handshake {
@@ -303,8 +308,8 @@ impl Handshake {
         }
         let peer = if self.names_users { peer } else { None };
         let name = peer.map(|peer| peer.common_name.unwrap_or_default());
-        let connection = Connection { common_name: name.map(Arc::from), is_secure, address };
-        Some(DetectedConnection { protocol, stream, connection })
+        let common_name = name.map(Arc::from);
+        Some(DetectedConnection { protocol, stream, common_name, is_secure, address })
     }
 }
 

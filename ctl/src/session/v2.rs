@@ -1,5 +1,6 @@
 //! Requests to the v2 API, with failover between endpoints.
 
+use std::collections::VecDeque;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -12,6 +13,7 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use thiserror::Error;
 use tls::{Alpn, ClientFiles, Policy};
+use transport::shedding::{HAS_ALTERNATIVE, REFUSED};
 
 use crate::model::failure::without_errno;
 use crate::output::complain;
@@ -51,6 +53,8 @@ pub struct Reply {
     /// The header `X-Etcd-Index`; 0 without it.
     pub index: u64,
     pub body: Bytes,
+    /// The member sheds its clients, and has not processed the request.
+    is_refusal: bool,
 }
 
 /// The endpoints of a cluster and the credentials for them.
@@ -197,12 +201,13 @@ impl Connection {
     ) -> Result<(StatusCode, Reply), EndpointError> {
         if request.target.len() > TARGET_BYTES_MAX {
             let body = format!("a key exceeds {TARGET_BYTES_MAX} bytes in a URL").into();
-            return Ok((StatusCode::URI_TOO_LONG, Reply { index: 0, body }));
+            return Ok((StatusCode::URI_TOO_LONG, Reply { index: 0, body, is_refusal: false }));
         }
         self.authorization = authorization;
         let mut cause = EndpointError::NoEndpoints;
         for _ in 0..self.endpoints.len() {
-            match within(self.total_timeout, self.send_to(&self.endpoints[0], request)).await {
+            match within(self.total_timeout, self.send_to(&self.endpoints[0], request, false)).await
+            {
                 Some(Ok(response)) => return Ok(response),
                 Some(Err(attempt)) => cause = attempt.cause,
                 None => cause = EndpointError::Deadline,
@@ -239,13 +244,20 @@ impl Connection {
             self.prefer_ready_endpoint().await;
         }
         let mut causes = Vec::new();
-        for _ in 0..self.endpoints.len() {
-            match self.send_to(&self.endpoints[0], request).await {
+        // An endpoint that refuses in favor of the untried ones is queued again.
+        let mut queue = VecDeque::from(self.endpoints.clone());
+        let mut untried = queue.len();
+        while let Some(url) = queue.pop_front() {
+            untried = untried.saturating_sub(1);
+            let position = self.endpoints.iter().position(|known| *known == url);
+            self.endpoints.rotate_left(position.expect("the queue holds only these endpoints"));
+            match self.send_to(&url, request, untried > 0).await {
+                Ok((_, reply)) if reply.is_refusal && untried > 0 => queue.push_back(url),
                 Ok((status, reply)) if status.is_success() => return Ok(reply),
                 Ok((status, reply))
                     if status.is_server_error() && request.method == Method::GET =>
                 {
-                    causes.push(format!("{}: {}", self.endpoints[0], refusal(status, &reply)));
+                    causes.push(format!("{url}: {}", refusal(status, &reply)));
                 }
                 Ok((status, reply)) => return Err(refusal(status, &reply)),
                 Err(Attempt { cause, was_sent: true }) if request.method != Method::GET => {
@@ -254,13 +266,12 @@ impl Connection {
                 }
                 Err(attempt) => causes.push(attempt.cause.to_string()),
             }
-            self.endpoints.rotate_left(1);
         }
         Err(RequestError::Unavailable(causes))
     }
 
-    /// Moves the first ready endpoint to the front, and keeps the order if there is none. A member that sheds its clients
-    /// closes the connection of a write, which looks like a lost response, so the write could not be repeated elsewhere.
+    /// Moves the first ready endpoint to the front, and keeps the order if there is none. A member of 0.5 that sheds its
+    /// clients closes the connection of a write, which looks like a lost response, so the write could not be repeated elsewhere.
     async fn prefer_ready_endpoint(&mut self) {
         for _ in 0..self.endpoints.len() {
             if within(READINESS_WAIT_MAX, self.is_ready(&self.endpoints[0])).await == Some(true) {
@@ -278,7 +289,12 @@ impl Connection {
         response.is_ok_and(|response| response.status != StatusCode::SERVICE_UNAVAILABLE)
     }
 
-    async fn send_to(&self, url: &str, request: &Request) -> Result<(StatusCode, Reply), Attempt> {
+    async fn send_to(
+        &self,
+        url: &str,
+        request: &Request,
+        has_alternative: bool,
+    ) -> Result<(StatusCode, Reply), Attempt> {
         let late = || EndpointError::HeaderTimeout { url: url.to_owned() };
         let sent = |cause| Attempt { cause, was_sent: true };
         if self.is_debug {
@@ -291,14 +307,15 @@ impl Connection {
         let connection = connected.map_err(|cause| Attempt { cause, was_sent: false })?;
         // A proxy may hold back the headers of a watch until its event.
         let limit = if request.is_watch { Duration::ZERO } else { self.header_timeout };
-        let response = within(limit, connection.send(self.to_http(request))).await;
+        let response = within(limit, connection.send(self.to_http(request, has_alternative))).await;
         let response =
             response.ok_or_else(|| sent(late()))?.map_err(EndpointError::Call).map_err(sent)?;
         let (status, index) = (response.status, etcd_index(&response.headers));
+        let is_refusal = response.headers.contains_key(REFUSED);
         let has_keys = status.is_success() && request.target.starts_with(KEYS);
         let bytes_max = if has_keys { BODY_BYTES_MAX } else { SMALL_BODY_BYTES_MAX };
         let body = response.body(bytes_max).await.map_err(EndpointError::Call).map_err(sent)?;
-        Ok((status, Reply { index, body }))
+        Ok((status, Reply { index, body, is_refusal }))
     }
 
     async fn connect(&self, url: &str) -> Result<http1::Connection, EndpointError> {
@@ -310,13 +327,15 @@ impl Connection {
         })
     }
 
-    fn to_http(&self, request: &Request) -> http::Request<Bytes> {
+    fn to_http(&self, request: &Request, has_alternative: bool) -> http::Request<Bytes> {
         let mut builder = http::Request::builder().method(&request.method).uri(&request.target);
         if !request.body.is_empty() {
             builder = builder.header(CONTENT_TYPE, request.content_type);
         }
-        if self.endpoints.len() == 1 {
-            // With this header, a member that sheds its clients responds instead of closing the connection.
+        if has_alternative {
+            builder = builder.header(HAS_ALTERNATIVE, "true");
+        } else {
+            // With this header, a member of 0.5 that sheds its clients responds instead of closing the connection.
             builder = builder.header(CONNECTION, "close");
         }
         if let Some(authorization) = &self.authorization {
@@ -393,18 +412,20 @@ mod tests {
                 let lines = BufReader::new(&stream).lines().map_while(Result::ok);
                 let head: String = lines.take_while(|line| !line.is_empty()).collect();
                 let is_probe = head.starts_with("GET /readyz");
-                if is_shedding && !is_probe && !head.contains("connection: close") {
-                    continue;
-                }
-                let status = if is_shedding { 503 } else { 200 };
-                let response = format!("HTTP/1.1 {status} -\r\nx-etcd-index: {index}\r\n\r\n");
+                let is_refused = is_shedding && head.contains("quorate-has-alternative: true");
+                let response = if is_refused {
+                    "HTTP/1.1 503 -\r\nquorate-refused: true\r\n\r\n".to_owned()
+                } else {
+                    let status = if is_shedding && is_probe { 503 } else { 200 };
+                    format!("HTTP/1.1 {status} -\r\nx-etcd-index: {index}\r\n\r\n")
+                };
                 let _ = stream.write_all(response.as_bytes());
             }
         });
         url
     }
 
-    fn delete(endpoints: Vec<String>) -> Result<u64, RequestError> {
+    fn send(method: Method, endpoints: Vec<String>) -> Result<u64, RequestError> {
         let mut connection = Connection {
             endpoints,
             files: ClientFiles::default(),
@@ -413,18 +434,24 @@ mod tests {
             total_timeout: Duration::from_secs(20),
             is_debug: false,
         };
-        let request = Request::new(Method::DELETE, format!("{KEYS}/a"));
+        let request = Request::new(method, format!("{KEYS}/a"));
         client::block_on(connection.send(&request)).unwrap().map(|reply| reply.index)
     }
 
     #[test]
-    fn a_write_skips_a_member_that_sheds_its_clients() {
-        assert_eq!(delete(vec![member(true, 1), member(false, 2)]).unwrap(), 2);
+    fn a_request_skips_a_member_that_sheds_its_clients() {
+        for method in [Method::GET, Method::DELETE] {
+            assert_eq!(send(method, vec![member(true, 1), member(false, 2)]).unwrap(), 2);
+        }
     }
 
     #[test]
-    fn the_only_endpoint_responds_although_it_sheds_its_clients() {
-        let error = delete(vec![member(true, 1)]).unwrap_err();
-        assert_eq!(error.to_string(), "unexpected status code 503");
+    fn a_member_that_sheds_its_clients_serves_if_no_other_does() {
+        let dead = || "unix:///nonexistent/quorate.sock".to_owned();
+        for method in [Method::GET, Method::DELETE] {
+            assert_eq!(send(method.clone(), vec![member(true, 1)]).unwrap(), 1);
+            assert_eq!(send(method.clone(), vec![member(true, 1), member(true, 2)]).unwrap(), 2);
+            assert_eq!(send(method, vec![member(true, 1), dead()]).unwrap(), 1);
+        }
     }
 }

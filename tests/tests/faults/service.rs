@@ -88,8 +88,9 @@ async fn clients_avoid_a_follower_whose_disk_hangs(server: Server) {
         assert_succeeds(&cluster.members, &["put", "k", "v"]);
     }
     assert!(!run_etcdctl([sick], &["endpoint", "health"]).status.success());
-    // A client that keeps its connection tries another member only if it gets no response.
-    assert!(fetch(WebRequest::get(&sick.client_address(), "/v2/keys/")).await.is_err());
+    // A client that knows only this member is not refused.
+    assert_succeeds([sick], &["member", "list"]);
+    assert_ne!(status_of(sick, "/v2/keys/").await, 503);
 
     drop(hang);
     assert_all_serve(&cluster).await;
@@ -154,6 +155,8 @@ async fn clients_avoid_a_full_disk_unless_all_are_full(server: Server) {
     for _ in 0..PUTS {
         assert_succeeds(&cluster.members, &["put", "k", "v"]);
     }
+
+    assert_succeeds([sick], &["get", "k"]);
 
     for offset in [1, 2] {
         fill((follower + offset) % 3).await;

@@ -6,7 +6,6 @@ use api::Error;
 use store::{Command, Op, Outcome};
 use tokio::runtime::Handle;
 use tokio::time::{Instant, sleep};
-use transport::shedding::Shedding;
 
 use super::queue::{Backlog, Turn};
 use super::{CallerId, Fairness, Size};
@@ -48,7 +47,7 @@ impl<'a> WriteTurn<'a> {
     /// Waits until `command` may be proposed.
     ///
     /// # Errors
-    /// `TooManyRequests` beyond [`BACKLOG_MAX`]. `NotProposed` after [`WAIT_MAX`], or when the member sheds its clients.
+    /// `TooManyRequests` beyond [`BACKLOG_MAX`]. `NotProposed` after [`WAIT_MAX`].
     pub(crate) async fn take(
         member: &'a Member,
         caller: CallerId,
@@ -116,11 +115,9 @@ async fn wait(member: &Member, turn: &mut Turn) -> Result<(), Error> {
     if turn.overflows(BACKLOG_MAX) {
         return Err(Error::TooManyRequests);
     }
-    let mut shedding = member.node.shedding();
     tokio::select! {
         biased;
         () = member.fairness.wait(turn) => Ok(()),
-        Ok(_) = shedding.wait_for(|state| *state != Shedding::Off) => Err(Error::NotProposed),
         () = sleep(WAIT_MAX) => Err(Error::NotProposed),
     }
 }

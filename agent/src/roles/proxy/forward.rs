@@ -21,13 +21,12 @@ use transport::rpc::method::Method as RpcMethod;
 use transport::rpc::request_body::RequestBody;
 use transport::rpc::response_body::Answer;
 use transport::rpc::status::{self, Failure};
+use transport::shedding::{REFUSED, declare_alternative};
 
+use super::attempts::Attempts;
 use super::members::{Endpoint, Members};
 use super::replay::Replay;
 use super::upstream::{CallAnswer, Failed, OwnCall, Upstream};
-
-/// Members that are tried for one request.
-const ATTEMPTS_MAX: usize = 16;
 
 /// Bound on what is buffered whole: an HTTP request, kept for a retry, and the response to a call that
 /// the proxy reads itself.
@@ -78,14 +77,14 @@ pub async fn open(
     request: Request<RequestBody>,
 ) -> Result<Response<CallAnswer>, ForwardError> {
     let method = RpcMethod::from_path(request.uri().path());
-    let (mut request, mut tried) = (Replay::new(request), Vec::new());
+    let (mut request, mut attempts) = (Replay::new(request), Attempts::new(members));
     let (mut refused, mut is_leaderless) = (None, false);
     let mut declined = None;
-    while tried.len() < ATTEMPTS_MAX
-        && request.can_be_sent()
-        && let Some(member) = members.next_except(&tried)
+    while request.can_be_sent()
+        && let Some(attempt) = attempts.next()
     {
-        match request.send(&member).await {
+        let member = attempt.member.clone();
+        match request.send(&member, attempt.has_alternative).await {
             Ok(response) => {
                 let Some(error) = wrong_member(method, response.headers()) else {
                     request.commit();
@@ -98,7 +97,7 @@ pub async fn open(
             }
             Err(Failed::Unreached(reason, _)) => members.deactivate(member.clone(), &reason),
             Err(Failed::Declined(reason)) => {
-                members.avoid(member.clone(), &reason);
+                attempts.declined(attempt, &reason);
                 declined =
                     Some(ForwardError::Declined { address: member.address().to_owned(), reason });
             }
@@ -106,7 +105,6 @@ pub async fn open(
                 return Err(ForwardError::Lost { address: member.address().to_owned(), reason });
             }
         }
-        tried.push(member);
     }
     refused.ok_or_else(|| declined.unwrap_or_else(|| nobody(members)))
 }
@@ -208,12 +206,15 @@ pub async fn fetch(
     head.version = Version::HTTP_11;
     head.uri = origin(&head.uri);
     let only_reads = matches!(head.method, Method::GET | Method::HEAD | Method::OPTIONS);
-    let mut tried = Vec::new();
-    while tried.len() < ATTEMPTS_MAX
-        && let Some(member) = members.next_except(&tried)
-    {
+    let mut attempts = Attempts::new(members);
+    while let Some(attempt) = attempts.next() {
+        let member = attempt.member.clone();
+        declare_alternative(&mut head.headers, attempt.has_alternative);
         let request = Request::from_parts(head.clone(), Full::new(body.clone()));
         match member.fetch(request).await {
+            Ok(response) if response.headers().contains_key(REFUSED) => {
+                attempts.declined(attempt, "the member sends its clients to the other members");
+            }
             Ok(response) => return passed_on(response),
             Err(Failed::Lost(reason)) if !only_reads => {
                 let line = format!(
@@ -229,7 +230,6 @@ pub async fn fetch(
             }
             Err(Failed::Unreached(reason, _)) => members.deactivate(member.clone(), &reason),
         }
-        tried.push(member);
     }
     refusal(StatusCode::SERVICE_UNAVAILABLE, &nobody(members).to_string())
 }

@@ -55,6 +55,11 @@ impl<E: Endpoint> Members<E> {
         self.rotation.lock().next_except(tried)
     }
 
+    /// Whether a member that is neither avoided nor skipped is not among `tried`.
+    pub fn has_active_except(&self, tried: &[Arc<E>]) -> bool {
+        self.rotation.lock().has_active_except(tried)
+    }
+
     /// All members, including those that are left out.
     pub fn all(&self) -> Vec<Arc<E>> {
         self.rotation.lock().all().cloned().collect()
@@ -82,7 +87,7 @@ impl<E: Endpoint> Members<E> {
     }
 
     /// Prefers the other members to one that has refused or lost a request, until it serves again. It remains the last
-    /// resort, because a member that sheds its clients still reports its status.
+    /// resort, because a member that sheds its clients still serves those that have no other.
     pub fn avoid(self: &Arc<Self>, member: Arc<E>, error: &dyn Display) {
         self.demote(member, EndpointState::Avoided, error);
     }

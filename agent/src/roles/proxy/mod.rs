@@ -3,6 +3,7 @@
 //! They are stateless, so any number of them can be started and stopped at any time.
 
 mod addresses;
+mod attempts;
 mod command;
 mod forward;
 pub mod gateway;

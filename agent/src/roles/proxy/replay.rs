@@ -10,6 +10,7 @@ use http_body::Body;
 use http_body_util::BodyExt;
 use tokio::sync::mpsc;
 use transport::rpc::request_body::RequestBody;
+use transport::shedding::declare_alternative;
 
 use super::upstream::{CallAnswer, Failed, Upstream};
 
@@ -44,14 +45,17 @@ impl Replay {
         self.kept.is_some()
     }
 
-    /// Sends the request from its start, until the member's response headers arrive.
+    /// Sends the request from its start, until the member's response headers arrive. With `has_alternative`, a
+    /// member that sheds its clients refuses it.
     ///
     /// # Errors
     /// As [`Upstream::call`].
     pub async fn send(
         &mut self,
         member: &Upstream,
+        has_alternative: bool,
     ) -> Result<Response<CallAnswer>, Failed<Request<RequestBody>>> {
+        declare_alternative(&mut self.head.headers, has_alternative);
         let mut calling = pin!(member.call(self.attempt()));
         tokio::select! {
             biased;

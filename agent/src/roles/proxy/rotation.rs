@@ -39,6 +39,13 @@ impl<T> Rotation<T> {
         active.or_else(|| self.next_in_state(EndpointState::Avoided, tried))
     }
 
+    /// Whether an active endpoint is not among `tried`.
+    pub fn has_active_except(&self, tried: &[Arc<T>]) -> bool {
+        let is_tried = |endpoint| tried.iter().any(|old| Arc::ptr_eq(old, endpoint));
+        let mut active = self.places.iter().filter(|place| place.state == EndpointState::Active);
+        active.any(|place| !is_tried(&place.endpoint))
+    }
+
     /// All endpoints, in any state.
     pub fn all(&self) -> impl Iterator<Item = &Arc<T>> {
         self.places.iter().map(|place| &place.endpoint)

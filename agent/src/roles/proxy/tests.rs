@@ -14,6 +14,7 @@ use hyper_util::rt::TokioIo;
 use tls::ClientFiles;
 use tokio::time::{interval, timeout};
 use transport::rpc::request_body::RequestBody;
+use transport::shedding::declare_alternative;
 
 use super::forward;
 use super::members::Members;
@@ -147,6 +148,36 @@ async fn a_shedding_member_still_gets_calls_when_it_is_the_only_one() {
         assert!(reason.to_string().contains(client::REFUSED), "{reason}");
         assert_eq!(member.requests(), count);
     }
+}
+
+#[tokio::test]
+async fn a_client_cannot_make_the_only_member_refuse_its_call() {
+    let member = FakeMember::start(Behaviour::Steer).await;
+    let mut headers = HeaderMap::new();
+    declare_alternative(&mut headers, true);
+    let request = forward::request(PUT, headers, RequestBody::Whole(EMPTY_MESSAGE));
+    forward::open(&members(&[&member.address]), request).await.unwrap();
+    assert_eq!(member.requests(), 1);
+}
+
+#[tokio::test]
+async fn a_member_that_has_refused_a_request_serves_it_if_no_other_does() {
+    let first = FakeMember::start(Behaviour::Steer).await;
+    let refusing = FakeMember::start(Behaviour::Shed).await;
+    call(&members(&[&first.address, &refusing.address]), PUT).await.unwrap();
+    let status = fetch(&members(&[&first.address, &refusing.address]), Method::GET).await;
+    assert_eq!((status, first.requests(), refusing.requests()), (StatusCode::OK, 4, 2));
+}
+
+#[tokio::test]
+async fn an_http_write_that_a_member_refuses_goes_to_the_next() {
+    let shedding = FakeMember::start(Behaviour::Steer).await;
+    let other = FakeMember::start(Behaviour::Serve).await;
+    let members = members(&[&shedding.address, &other.address]);
+    for _ in 0..3 {
+        assert_eq!(fetch(&members, Method::PUT).await, StatusCode::OK);
+    }
+    assert_eq!((shedding.requests(), other.requests()), (1, 3));
 }
 
 #[tokio::test]

@@ -20,7 +20,17 @@ pub async fn arrive<B>(request: &mut Request<B>)
 where
     B: Body + Unpin,
 {
-    if request.version() == Version::HTTP_2 && !request.body().is_end_stream() {
+    if request.version() == Version::HTTP_2 {
+        discard(request).await;
+    }
+}
+
+/// Drains the request body with any version of HTTP, so that the client reads the response and not a reset.
+pub async fn discard<B>(request: &mut Request<B>)
+where
+    B: Body + Unpin,
+{
+    if !request.body().is_end_stream() {
         // A timeout does not change the response.
         let _ = tokio::time::timeout(ARRIVAL_TIMEOUT, drop_all(request.body_mut())).await;
     }

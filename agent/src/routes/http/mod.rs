@@ -55,8 +55,12 @@ pub async fn handle_client(
         }
         return refusal;
     }
-    if is_for_v2 && shedding::refuses_v2(member, &request) {
-        return shedding::refusal();
+    if is_for_v2
+        && v2::is_for_keys(request.uri().path())
+        && let Some(refusal) = shedding::refuse_http(member, connection, request.headers())
+    {
+        drain_body::discard(&mut request).await;
+        return refusal;
     }
     let mut allowed = http::HeaderMap::new();
     rules.access.allow(request.headers(), &mut allowed);

@@ -57,12 +57,13 @@ pub async fn serve(
         drain_body::arrive(&mut request).await;
         return errors::not_found();
     };
-    let may_be_shed = !shedding::is_single_request(request.headers());
-    if may_be_shed
-        && member.node.is_shedding()
-        && shedding::refuses_call(member, method, &headers::of(request.headers()))
+    let is_for_operator =
+        matches!(method.service(), "etcdserverpb.Maintenance" | "etcdserverpb.Cluster");
+    if !is_for_operator
+        && let Some(refusal) = shedding::refuse_http(member, connection, request.headers())
     {
-        return shedding::refusal();
+        drain_body::discard(&mut request).await;
+        return refusal;
     }
     if method.kind() != Kind::Unary && websocket::is_asked_for(&request) {
         return websocket::serve(member, connection, method, call, request);

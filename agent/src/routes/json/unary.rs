@@ -19,7 +19,7 @@ use super::value_stream::Requests;
 use crate::member::Member;
 use crate::member::request::RequestContext;
 use crate::metrics::request_stages::{self, Stage};
-use crate::routes::{grpc, older_clients, shedding, unary_call};
+use crate::routes::{grpc, older_clients, unary_call};
 use transport::rpc::caller::{Caller, Connection, Entry};
 use transport::rpc::frame::{Frame, PREFIX_BYTES};
 use transport::rpc::method::Method;
@@ -43,8 +43,7 @@ pub async fn serve(
     let caller = Caller { connection, headers: &metadata, entry: Entry::Gateway };
     let mut context = RequestContext::of_call(member, method, &caller);
     let clock = context.stage_clock();
-    let may_be_shed = !shedding::is_single_request(headers);
-    let answer = answer_in_time(member, method, call, &caller, &mut context, body, may_be_shed);
+    let answer = answer_in_time(member, method, call, &caller, &mut context, body);
     let (outcome, trace) = request_stages::timed(clock, answer).await;
     let outcome = outcome.map_err(|failure| older_clients::adapt(failure, caller.headers));
     unary_call::finish(member, &mut context, &outcome, trace);
@@ -54,9 +53,6 @@ pub async fn serve(
     });
     match encoded {
         Ok(answer) => with_body(answer),
-        Err(failure) if may_be_shed && shedding::is_refused(member, method, &failure) => {
-            shedding::refusal()
-        }
         Err(failure) => errors::answer(&failure),
     }
 }
@@ -68,16 +64,12 @@ async fn answer_in_time(
     caller: &Caller<'_>,
     context: &mut RequestContext<'_>,
     body: Incoming,
-    may_be_shed: bool,
 ) -> Result<Frame, Failure> {
     let timeout = headers::timeout(caller.headers)?;
     let requests = Requests::new(body, call.request, member.limits.message_bytes_max());
     let answer = async {
         let request = requests.only().await?;
         request_stages::passed(Stage::Message);
-        if may_be_shed && method == Method::Range {
-            shedding::admit_range(member, &request, caller.headers)?;
-        }
         grpc::respond(member, method, caller, context, request.into()).await
     };
     match timeout {

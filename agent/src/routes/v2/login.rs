@@ -56,7 +56,7 @@ mod tests {
         assert!(matches!(read(None), BasicLogin::Nobody));
         assert!(matches!(read(Some("")), BasicLogin::Nobody));
         let connection =
-            Connection { common_name: Some("a".into()), is_secure: true, address: None };
+            Connection { common_name: Some("a".into()), is_secure: true, ..Default::default() };
         assert!(matches!(of(&connection, &HeaderMap::new()), BasicLogin::Certificate(_)));
     }
 }

@@ -76,6 +76,11 @@ pub fn is_asked(path: &str) -> bool {
     V2Route::of(path).is_some()
 }
 
+/// Whether a path names a key or a directory.
+pub fn is_for_keys(path: &str) -> bool {
+    V2Route::of(path) == Some(V2Route::Keys)
+}
+
 /// A request's path for the audit log, which recognizes a discovery token only in a decoded and normalized key. So the
 /// path of a key is given in that form, and without the key if the key is invalid.
 pub fn logged_path(path: &str) -> Cow<'_, str> {

@@ -49,11 +49,7 @@ pub async fn serve(sent: &[u8], part_bytes: usize) -> Vec<u8> {
                 false,
                 Rejections::default(),
                 handler,
-                super::Closing {
-                    stop: stopped,
-                    shedding: crate::shedding::never(),
-                    ready_until: None,
-                },
+                super::Closing { stop: stopped, steering: Arc::default() },
             )
             .await;
         }

@@ -78,15 +78,15 @@ pub(crate) async fn serve<S, H, F>(
     let mut connection = std::pin::pin!(builder(settings).serve_connection(io, service));
     let mut logging = connection.as_mut().inspect_err(|error| rejections.log_violation(error));
     let logging = Pin::new(&mut logging);
-    let cause = tokio::select! {
+    tokio::select! {
         () = in_turn_if(|| activity.is_woken_among_others(), coalescer.drive(logging)) => return,
-        cause = closing.go_away(&activity) => cause,
-    };
+        () = closing.go_away() => {}
+    }
     connection.as_mut().graceful_shutdown();
     activity.close();
     tokio::select! {
         () = coalescer.drive(connection) => {}
-        () = Box::pin(closing.drained(cause)) => {}
+        () = Box::pin(closing.drained()) => {}
     }
 }
 
@@ -208,8 +208,7 @@ mod tests {
                 Ok(answer.map(|answer| Call::open(activity).answer(answer)))
             }
         };
-        let closing =
-            Closing { stop: stopped, shedding: crate::shedding::never(), ready_until: None };
+        let closing = Closing { stop: stopped, steering: Arc::default() };
         tokio::spawn(async move {
             serve(stream, &SETTINGS, false, Rejections::default(), handler, closing).await
         });

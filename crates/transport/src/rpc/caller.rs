@@ -5,6 +5,8 @@ use std::sync::Arc;
 
 use http::HeaderMap;
 
+use crate::shedding::Steering;
+
 /// What the connection reveals about the client.
 #[derive(Clone, Debug, Default)]
 pub struct Connection {
@@ -15,6 +17,8 @@ pub struct Connection {
     pub is_secure: bool,
     /// The client's address; `None` on a Unix socket.
     pub address: Option<SocketAddr>,
+    /// Decides which requests a shedding server refuses.
+    pub steering: Arc<Steering>,
 }
 
 /// The protocol over which a call arrived.

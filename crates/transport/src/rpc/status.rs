@@ -20,27 +20,19 @@ pub struct Failure {
     pub text: std::borrow::Cow<'static, str>,
     /// The call was definitely not executed, and another member can serve it.
     pub is_unprocessed: bool,
-    /// The call's last step has certainly not reached the leader.
-    pub is_not_proposed: bool,
 }
 
 impl Failure {
     /// A failure that is not in etcd's table, such as those of the gRPC layer itself.
     pub fn new(code: Code, text: impl Into<std::borrow::Cow<'static, str>>) -> Self {
-        Self { code, text: text.into(), is_unprocessed: false, is_not_proposed: false }
+        Self { code, text: text.into(), is_unprocessed: false }
     }
 }
 
 impl From<api::Error> for Failure {
     fn from(error: api::Error) -> Self {
         let is_unprocessed = error == api::Error::HasLeft;
-        let is_not_proposed = error == api::Error::NotProposed;
-        Self {
-            code: error.code(),
-            text: error.text().to_owned().into(),
-            is_unprocessed,
-            is_not_proposed,
-        }
+        Self { code: error.code(), text: error.text().to_owned().into(), is_unprocessed }
     }
 }
 

@@ -9,12 +9,12 @@ use hyper::body::Incoming;
 use tls::AcceptPolicy;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
-use tokio::time::Instant;
 
 use super::*;
 use crate::http2::Settings;
 use crate::listener::{Acceptor, Listener, Port, Service};
 use crate::rpc::caller::Connection;
+use crate::rpc::method::Method;
 use crate::rpc::response_body::Answer;
 use crate::rpc::status;
 use crate::threads::ConnectionThreads;
@@ -22,9 +22,12 @@ use crate::threads::ConnectionThreads;
 /// The preface and an empty SETTINGS frame.
 const OPENING: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0";
 
-/// Whole requests on stream 1, with their header fields from HPACK's static table.
-const GET: &[u8] = b"\0\0\x03\x01\x05\0\0\0\x01\x82\x86\x84";
+/// A whole request on stream 1, with its header fields from HPACK's static table.
 const POST: &[u8] = b"\0\0\x03\x01\x05\0\0\0\x01\x83\x86\x84";
+
+/// The same with a literal `grpc-timeout` of 9 s, and its repetition with 8.5 s.
+const CALL: &[u8] = b"\0\0\x17\x01\x05\0\0\0\x01\x83\x86\x84\0\x0cgrpc-timeout\x059000m";
+const REPEAT: &[u8] = b"\0\0\x17\x01\x05\0\0\0\x01\x83\x86\x84\0\x0cgrpc-timeout\x058500m";
 
 const HEADERS: u8 = 1;
 const RST_STREAM: u8 = 3;
@@ -32,7 +35,7 @@ const SETTINGS: u8 = 4;
 const GOAWAY: u8 = 7;
 const REFUSED_STREAM: [u8; 4] = [0, 0, 0, 7];
 
-/// Refuses a POST while it sheds, and serves everything else.
+/// Serves every request that the steering does not refuse.
 #[derive(Clone)]
 struct Server(watch::Sender<Shedding>);
 
@@ -40,10 +43,12 @@ impl Service for Server {
     async fn answer(
         self,
         _: Port,
-        _: Arc<Connection>,
+        connection: Arc<Connection>,
         request: Request<Incoming>,
     ) -> Response<Answer> {
-        if request.method() == http::Method::POST && *self.0.borrow() != Shedding::Off {
+        let (steering, headers) = (&connection.steering, request.headers());
+        let call = CallSummary::of(Method::Put, headers, &[]);
+        if steering.is_outdated() || steering.refuses(call, headers).await {
             return status::unprocessed(&api::Error::NotProposed.into());
         }
         Response::new(Answer::Full(Bytes::new()))
@@ -110,39 +115,48 @@ async fn open_connection_gets_goaway_when_the_shedding_begins() {
 }
 
 #[tokio::test]
-async fn client_that_waits_for_the_settings_gets_them_late_and_then_goaway() {
+async fn call_is_refused_after_the_goaway_and_its_repetition_is_served() {
     let (_server, address) = start(Shedding::AllCalls).await;
-    let began = Instant::now();
     let mut stream = connect(address, OPENING).await;
     read_until(&mut stream, SETTINGS).await;
-    assert!(began.elapsed() >= SETTINGS_DELAY);
-    read_until(&mut stream, GOAWAY).await;
-}
-
-#[tokio::test]
-async fn call_is_refused_only_after_the_goaway() {
-    let (_server, address) = start(Shedding::AllCalls).await;
-    let mut stream = connect(address, &[OPENING, POST].concat()).await;
+    stream.write_all(CALL).await.expect("open");
     let (earlier, reason) = read_until(&mut stream, RST_STREAM).await;
     assert!(earlier.contains(&GOAWAY) && !earlier.contains(&HEADERS), "{earlier:?}");
     assert_eq!(reason, REFUSED_STREAM);
-}
 
-#[tokio::test]
-async fn request_that_needs_no_other_server_is_served() {
-    let (_server, address) = start(Shedding::AllCalls).await;
     let mut stream = connect(address, OPENING).await;
-    stream.write_all(GET).await.expect("open");
+    read_until(&mut stream, SETTINGS).await;
+    stream.write_all(REPEAT).await.expect("open");
     let (earlier, _) = read_until(&mut stream, HEADERS).await;
     assert!(!earlier.contains(&RST_STREAM), "{earlier:?}");
 }
 
 #[tokio::test]
-async fn refused_http1_request_closes_its_connection_without_a_response() {
+async fn client_that_does_not_wait_for_the_settings_is_served() {
     let (_server, address) = start(Shedding::AllCalls).await;
-    let requests = b"GET / HTTP/1.1\r\nhost: a\r\n\r\nPOST / HTTP/1.1\r\nhost: a\r\n\r\n";
-    let mut responses = String::new();
-    connect(address, requests).await.read_to_string(&mut responses).await.expect("a clean close");
-    assert!(responses.starts_with("HTTP/1.1 200"), "{responses}");
-    assert_eq!(responses.matches("HTTP/1.1").count(), 1, "{responses}");
+    let mut stream = connect(address, &[OPENING, POST].concat()).await;
+    let (earlier, _) = read_until(&mut stream, HEADERS).await;
+    assert!(!earlier.contains(&RST_STREAM) && !earlier.contains(&GOAWAY), "{earlier:?}");
+}
+
+#[tokio::test]
+async fn only_an_older_http1_connection_is_closed_without_a_response() {
+    const GET: &[u8] = b"GET / HTTP/1.1\r\nhost: a\r\n\r\n";
+    let is_served = async |stream: &mut TcpStream| {
+        stream.write_all(GET).await.expect("open");
+        let mut response = Vec::new();
+        while !response.ends_with(b"\r\n\r\n") {
+            if stream.read_buf(&mut response).await.expect("no reset") == 0 {
+                return false;
+            }
+        }
+        true
+    };
+    let (server, address) = start(Shedding::NewCalls).await;
+    let mut older = connect(address, b"").await;
+    assert!(is_served(&mut older).await && is_served(&mut older).await);
+    server.0.send_replace(Shedding::AllCalls);
+    let mut fresh = connect(address, b"").await;
+    assert!(is_served(&mut fresh).await && is_served(&mut fresh).await);
+    assert!(!is_served(&mut older).await);
 }

@@ -140,25 +140,36 @@ impl Job {
 }
 
 /// Opens a session, and returns it with the cluster ID. If the endpoints send their clients away, as a member with a
-/// full disk does, the session is with the other members. A backup of the sick member could be older than the last one.
+/// full disk does, the session is with the other members, unless they cannot serve. A sick member may fail to write a
+/// snapshot.
 async fn connect(target: &Target) -> Result<(Session, u64), Failure> {
     let session = Session::from(target.open().await?);
-    let refusal = match cluster::header(&session).await {
-        Ok(header) => return Ok((session, header.cluster_id)),
-        Err(error) if error.is_timeout_after_refusal() => error,
-        Err(error) => return Err(error.into()),
+    session.set_alternative_known(true);
+    let header = cluster::header(&session).await;
+    session.set_alternative_known(false);
+    let header = match header {
+        Err(error) if error.is_timeout_after_refusal() => match connect_to_others(target).await {
+            Some(connected) => return Ok(connected),
+            None => cluster::header(&session).await?,
+        },
+        header => header?,
     };
-    let Some((others, cluster)) = other_members(target).await else { return Err(refusal.into()) };
+    Ok((session, header.cluster_id))
+}
+
+/// As [`connect`], with the voters besides the responding member. `None` if they do not serve.
+async fn connect_to_others(target: &Target) -> Option<(Session, u64)> {
+    let (others, cluster) = other_members(target).await?;
+    let session = Session::from(others.open().await.ok()?);
+    // A URL such as localhost:2379 leads elsewhere from this host.
+    if cluster::header(&session).await.ok()?.cluster_id != cluster {
+        return None;
+    }
     note(format!(
         "the member sends its clients to the others: taking the backup from {}",
         others.endpoints.join(",")
     ));
-    let session = Session::from(others.open().await?);
-    // A URL such as localhost:2379 leads elsewhere from this host.
-    if cluster::header(&session).await?.cluster_id != cluster {
-        return Err(refusal.into());
-    }
-    Ok((session, cluster))
+    Some((session, cluster))
 }
 
 /// The voters besides the responding member, and their cluster ID. A session with TLS never continues without it.

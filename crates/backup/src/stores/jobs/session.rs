@@ -23,6 +23,11 @@ impl Session {
         Self { v2_login, ..self }
     }
 
+    /// As [`Client::set_alternative_known`].
+    pub fn set_alternative_known(&self, is_known: bool) {
+        self.client.set_alternative_known(is_known);
+    }
+
     pub(super) async fn ask<R: Request>(
         &self,
         request: &R,
