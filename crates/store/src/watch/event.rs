@@ -1,5 +1,6 @@
 //! One change as watchers see it.
 
+use std::ops::Range;
 use std::sync::OnceLock;
 
 use bytes::BufMut;
@@ -104,17 +105,41 @@ impl Event {
 
     /// Appends the event as a field of a response.
     pub(super) fn encode_field(&self, with_previous: bool, out: &mut Vec<u8>) {
-        out.put_u8(TAG_EVENTS);
-        encode_varint(self.body_len(with_previous) as u64, out);
-        if self.kind == RowKind::Delete {
-            out.extend_from_slice(&[TAG_TYPE, TYPE_DELETE]);
-        }
-        put_message(TAG_KV, self.record.as_bytes(), out);
+        self.encode_head(with_previous, out);
+        out.extend_from_slice(self.record.as_bytes());
         if let Some(previous) = self.previous_record()
             && with_previous
         {
-            put_message(TAG_PREV_KV, previous.as_bytes(), out);
+            put_key(TAG_PREV_KV, previous.as_bytes().len(), out);
+            out.extend_from_slice(previous.as_bytes());
         }
+    }
+
+    /// Appends the bytes that [`Self::encode_field`] would write at the positions in `part`.
+    pub(super) fn encode_part(&self, with_previous: bool, part: Range<usize>, out: &mut Vec<u8>) {
+        let (mut head, mut previous_key, mut previous_bytes) = (Vec::new(), Vec::new(), &[][..]);
+        self.encode_head(with_previous, &mut head);
+        if let Some(previous) = self.previous_record()
+            && with_previous
+        {
+            previous_bytes = previous.as_bytes();
+            put_key(TAG_PREV_KV, previous_bytes.len(), &mut previous_key);
+        }
+        let mut start = 0;
+        for bytes in [&head[..], self.record.as_bytes(), &previous_key[..], previous_bytes] {
+            let within = |position: usize| position.saturating_sub(start).min(bytes.len());
+            out.extend_from_slice(&bytes[within(part.start)..within(part.end)]);
+            start += bytes.len();
+        }
+    }
+
+    /// Appends everything before the bytes of the record.
+    fn encode_head(&self, with_previous: bool, out: &mut Vec<u8>) {
+        put_key(TAG_EVENTS, self.body_len(with_previous), out);
+        if self.kind == RowKind::Delete {
+            out.extend_from_slice(&[TAG_TYPE, TYPE_DELETE]);
+        }
+        put_key(TAG_KV, self.record.as_bytes().len(), out);
     }
 
     fn previous_record(&self) -> Option<&Record> {
@@ -142,10 +167,10 @@ fn is_second_change(row: &Row) -> bool {
         }
 }
 
-fn put_message(tag: u8, bytes: &[u8], out: &mut Vec<u8>) {
+/// Appends the tag and the length of a length-delimited field.
+fn put_key(tag: u8, length: usize, out: &mut Vec<u8>) {
     out.put_u8(tag);
-    encode_varint(bytes.len() as u64, out);
-    out.extend_from_slice(bytes);
+    encode_varint(length as u64, out);
 }
 
 fn message_len(bytes: &[u8]) -> usize {
@@ -175,6 +200,13 @@ mod tests {
         let mut out = Vec::new();
         event.encode_field(with_previous, &mut out);
         assert_eq!(out.len(), event.field_len(with_previous));
+        for cut in 0..=out.len() {
+            let mut parts = Vec::new();
+            event.encode_part(with_previous, 0..cut, &mut parts);
+            assert_eq!(parts.len(), cut);
+            event.encode_part(with_previous, cut..out.len(), &mut parts);
+            assert_eq!(parts, out);
+        }
         let mut response = WatchResponse::decode(&out[..]).unwrap();
         response.events.remove(0)
     }

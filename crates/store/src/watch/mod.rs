@@ -24,7 +24,7 @@
 //!
 //! **Bytes.** A record is already an encoded `KeyValue`, so an event needs no encoding of its own:
 //! [`Event`] shares the store's record, and a response is a header followed by a copy of each
-//! record between its tags.
+//! record between its tags. A stream copies a large record a piece at a time, as its client reads.
 //!
 //! **Progress.** A bookmark (etcd's progress notification) carries the position and enters the outbox after all events
 //! up to it, and only when every watcher it covers is synced; it can never overtake an event.

@@ -41,14 +41,14 @@ pub struct Delivery {
     muted: BTreeMap<i64, i64>,
     /// Whether the output of [`Self::encode`] may end in the middle of a message.
     splits_messages: bool,
-    /// The large revision that the first items belong to, once its encoding has begun.
-    large: Option<LargeRevision>,
+    /// The large run that the first items belong to, once its encoding has begun.
+    large: Option<LargeRun>,
 }
 
-/// A revision that is encoded a piece at a time, so that a stream does not copy all of it: a
-/// deletion with `prev_kv` can return the whole store to every watcher.
+/// A [`Run`] that is encoded a piece at a time. Its records stay shared between all streams, and each stream copies
+/// only the piece that it is sending: a deletion with `prev_kv` can return the whole store to every watcher.
 #[derive(Debug)]
-struct LargeRevision {
+struct LargeRun {
     header: ResponseHeader,
     watch_id: i64,
     /// Bytes of events in one message; less than all of them for a watcher that takes fragments.
@@ -56,10 +56,13 @@ struct LargeRevision {
     events_left: usize,
     /// The number of events in `events_left` that the current message's length already covers.
     announced: usize,
+    /// The bytes of the first event that earlier pieces have carried.
+    sent_bytes: usize,
 }
 
-impl LargeRevision {
-    /// Writes the first of `items`, until `out` has `bytes_goal` or a message ends. Returns how many.
+impl LargeRun {
+    /// Writes the first of `items`, until `out` has `bytes_goal` or a message ends. Returns how many are
+    /// complete.
     fn encode(&mut self, items: &[Item], bytes_goal: usize, out: &mut Vec<u8>) -> usize {
         if self.announced == 0 {
             self.announced = fitting(&items[..self.events_left], self.message_bytes_max);
@@ -71,12 +74,31 @@ impl LargeRevision {
         }
         let mut written = 0;
         while written < self.announced && (written == 0 || out.len() < bytes_goal) {
-            encode_event(&items[written], out);
+            if !self.encode_event(&items[written], bytes_goal.saturating_sub(out.len()).max(1), out)
+            {
+                break;
+            }
             written += 1;
         }
         self.announced -= written;
         self.events_left -= written;
         written
+    }
+
+    /// Writes up to `bytes_max` more bytes of the event. Returns whether it is complete.
+    fn encode_event(&mut self, item: &Item, bytes_max: usize, out: &mut Vec<u8>) -> bool {
+        let Item::Event { event, event_options, .. } = item else {
+            unreachable!("a run has only events");
+        };
+        let length = event.field_len(event_options.previous);
+        let part = self.sent_bytes..length.min(self.sent_bytes.saturating_add(bytes_max));
+        self.sent_bytes = part.end % length;
+        if part.len() == length {
+            event.encode_field(event_options.previous, out);
+        } else {
+            event.encode_part(event_options.previous, part, out);
+        }
+        self.sent_bytes == 0
     }
 }
 
@@ -130,6 +152,11 @@ impl Delivery {
         self.splits_messages = true;
     }
 
+    /// Whether [`Self::split_messages`] was called.
+    pub fn splits_messages(&self) -> bool {
+        self.splits_messages
+    }
+
     /// Ready when there is something to encode.
     ///
     /// # Errors
@@ -165,7 +192,7 @@ impl Delivery {
 
     /// Removes the events and progress notifications of muted watchers, and releases their outbox space.
     fn drop_muted(&mut self) -> Encoded {
-        // A revision that has begun is completed: its length is already announced.
+        // A run that has begun is completed: its length is already announced.
         if self.muted.is_empty() || self.large.is_some() {
             return Encoded { made_room: false };
         }
@@ -250,6 +277,7 @@ impl Delivery {
         out: &mut Vec<u8>,
     ) -> Option<usize> {
         let items = self.items.as_slice();
+        let bytes_goal = if self.splits_messages { bytes_goal } else { usize::MAX };
         if let Item::Control(response) = items.first()? {
             encode_control(headers.template, response, out);
             return Some(1);
@@ -259,8 +287,10 @@ impl Delivery {
             let bytes_max = self.limits.response_bytes_max.min(self.limits.fragment_bytes_max);
             let run = Run::start_of(items, bytes_max);
             self.outbox.count_sent(run.items);
-            if run.bytes <= self.limits.fragment_bytes_max {
-                let revision = run.last_revision + empty_revisions(&items[run.items - 1]);
+            let is_oversized = run.bytes > self.limits.fragment_bytes_max;
+            let skipped = if is_oversized { 0 } else { empty_revisions(&items[run.items - 1]) };
+            let revision = run.last_revision + skipped;
+            if !is_oversized && run.bytes <= bytes_goal {
                 out.reserve(PREFIX_BYTES + RESPONSE_OVERHEAD_BYTES + run.bytes);
                 framed(out, 0, |out| {
                     headers.encode(revision, out);
@@ -270,15 +300,19 @@ impl Delivery {
                 return Some(run.items);
             }
             let fragment_bytes_max = self.limits.fragment_bytes_max - RESPONSE_OVERHEAD_BYTES;
-            self.large = Some(LargeRevision {
-                header: ResponseHeader { revision: run.last_revision, ..*headers.template },
+            self.large = Some(LargeRun {
+                header: ResponseHeader { revision, ..*headers.template },
                 watch_id: run.watch_id,
-                message_bytes_max: if run.fragments { fragment_bytes_max } else { EVENT_BYTES_MAX },
+                message_bytes_max: if is_oversized && run.fragments {
+                    fragment_bytes_max
+                } else {
+                    EVENT_BYTES_MAX
+                },
                 events_left: run.items,
                 announced: 0,
+                sent_bytes: 0,
             });
         }
-        let bytes_goal = if self.splits_messages { bytes_goal } else { usize::MAX };
         self.large.as_mut().map(|large| large.encode(items, bytes_goal, out))
     }
 }

@@ -409,9 +409,23 @@ fn large_revision_is_encoded_only_as_it_is_read() {
     assert_eq!(scene.sent(), ["0 @1 created"]);
     let edits: Vec<Edit> = (b'a'..=b'd').map(|key| (key, Some(vec![0; 1000]))).collect();
     scene.write(&edits);
-    assert!(scene.client.read(&mut scene.hub, &scene.model, 1));
-    assert!((1000..1100).contains(&scene.client.partial.len()));
+    assert!(scene.client.read(&mut scene.hub, &scene.model, 1500));
+    assert_eq!(scene.client.partial.len(), 1500);
     assert_eq!(scene.sent(), ["0 @2 a=2 b=2 c=2 d=2"]);
+}
+
+/// Regression: every stream copied the whole value, and 600 watchers of 1 MB got the member killed.
+#[test]
+fn stream_copies_only_the_part_of_a_large_value_that_it_sends() {
+    let mut scene = Scene::new(Limits::default());
+    scene.create(all_keys());
+    assert_eq!(scene.sent(), ["0 @1 created"]);
+    scene.write(&[(b'a', Some(vec![7; 100_000]))]);
+    for sent_bytes in [1000, 2000] {
+        assert!(scene.client.read(&mut scene.hub, &scene.model, 1000));
+        assert_eq!(scene.client.partial.len(), sent_bytes);
+    }
+    assert_eq!(scene.sent(), ["0 @2 a=2"]);
 }
 
 #[test]
