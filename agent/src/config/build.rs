@@ -4,6 +4,7 @@ use std::cell::RefCell;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use host::memory::Buffer;
 use raft::BootstrapPolicy;
 
 use super::auth::auth;
@@ -289,8 +290,9 @@ fn limits(get: &FlagReader<'_>) -> Result<Limits, ConfigError> {
 fn tuning(get: &FlagReader<'_>, read_file: ReadFile<'_>) -> Result<Tuning, ConfigError> {
     let batch_interval = get.duration_or_never("backend-batch-interval")?;
     let batch_rows = get.size("backend-batch-limit")?;
+    let memory_bytes = linux::memory::available_bytes(read_file).unwrap_or(UNKNOWN_MEMORY_BYTES);
     let value_cache_bytes = match get.count("value-cache-bytes")? {
-        0 => linux::memory::available_bytes(read_file).unwrap_or(UNKNOWN_MEMORY_BYTES) / 4,
+        0 => Buffer::ValueCache.bytes_under(memory_bytes),
         bytes => bytes,
     };
     Ok(Tuning {
@@ -300,6 +302,7 @@ fn tuning(get: &FlagReader<'_>, read_file: ReadFile<'_>) -> Result<Tuning, Confi
         batch_rows_max: if batch_rows == 0 { BATCH_ROWS_DEFAULT } else { batch_rows },
         compaction_rows_max: get.size("compaction-batch-limit")?,
         compaction_pause: get.duration("compaction-sleep-interval")?,
+        memory_bytes,
         value_cache_bytes,
         lease_checkpoint_interval: lease_checkpoint_interval(get)?,
         lease_checkpoints_persist: get.bool("experimental-enable-lease-checkpoint-persist")?,

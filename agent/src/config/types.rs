@@ -302,6 +302,8 @@ pub struct Tuning {
     pub compaction_rows_max: usize,
     /// Pause between two steps of a compaction.
     pub compaction_pause: Duration,
+    /// The memory of the machine, or the lower limit of the container, in bytes.
+    pub memory_bytes: u64,
     /// Memory for the values of live keys, in bytes.
     pub value_cache_bytes: u64,
     /// How late elections and restarts may make a lease expire; `None` turns lease checkpoints off.

@@ -12,9 +12,6 @@ use tracing::Level;
 
 use super::sink::{Line, Sink};
 
-/// Bytes that wait for the sink: about a second of audit lines at the highest write rate.
-const PENDING_BYTES_MAX: usize = 16 << 20;
-
 /// The capacity that the buffers keep after a burst.
 const KEPT_BYTES: usize = 256 << 10;
 const KEPT_LINES: usize = 1024;
@@ -106,7 +103,7 @@ impl Queue {
         let mut state = self.shared.state.lock();
         let pending = &mut state.pending;
         let end = pending.text.len() + line.text.len();
-        if end > PENDING_BYTES_MAX || pending.lines.len() >= self.lines_max {
+        if end > host::memory::Buffer::LogLines.bytes() || pending.lines.len() >= self.lines_max {
             self.shared.dropped.fetch_add(1, Relaxed);
             return;
         }

@@ -13,6 +13,7 @@ pub mod fairness;
 pub mod fault;
 pub mod health;
 pub(crate) mod http_rules;
+pub(crate) mod index_memory;
 pub mod largest_prefixes;
 pub mod last_backup;
 pub(crate) mod lessor;

@@ -8,7 +8,7 @@ use std::time::Duration;
 use api::{ETCD_VERSION, Error};
 use bytes::Bytes;
 use client::member_version;
-use health::{BackupShortage, Impairment, LimitCounts};
+use health::{BackupShortage, Impairment, LargeIndex, LimitCounts};
 use raft::Condition;
 use serde::{Deserialize, Serialize};
 use store::MemberId;
@@ -64,6 +64,9 @@ pub struct Report {
     /// The member has compacted, to stay below its quota, revisions that the retention still covers.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_history_shortened: bool,
+    /// Set while the key index exceeds its share of the member's memory.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub large_index: Option<Box<LargeIndex>>,
     /// The limits that need attention on the member.
     #[serde(skip_serializing_if = "LimitCounts::is_empty")]
     pub limits: LimitCounts,
@@ -115,6 +118,8 @@ impl Report {
             waits: super::health::conditions(member).into_iter().take(WAITS_MAX).collect(),
             backup_shortage: member.backup_space.shortage(member.last_backup.current(), now()),
             is_history_shortened: member.is_history_shortened(),
+            large_index: super::index_memory::excess(member.store.read(store::Store::index_bytes))
+                .map(Box::new),
             limits: super::limit_report::counts(member),
         }
     }

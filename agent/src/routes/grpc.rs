@@ -124,12 +124,18 @@ async fn answer(
     context: &mut RequestContext<'_>,
     request: &mut UnaryRequest,
 ) -> Result<Reply, Failure> {
-    let raw = match request {
+    let (raw, mut turn) = match request {
         UnaryRequest::Unread(body) => {
-            read_message::read(body, member.limits.message_bytes_max()).await?
+            let beginning = read_message::begin(body, member.limits.message_bytes_max()).await?;
+            let bytes = beginning.message_bytes();
+            let turn = member.fairness.request_turn(&context.client, bytes).await?;
+            (beginning.finish(body).await?, turn)
         }
-        UnaryRequest::Read(read) => read.clone()?,
+        UnaryRequest::Read(read) => (read.clone()?, None),
     };
+    if method.waits_for_others() {
+        drop(turn.take());
+    }
     request_stages::passed(Stage::Message);
     let access = admit(member, method, caller, context, &raw).await?;
     match method {

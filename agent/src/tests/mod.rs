@@ -13,6 +13,7 @@ mod http;
 mod kv;
 mod lease;
 mod limits;
+mod memory;
 mod metrics;
 mod noise;
 mod queues;

@@ -1,8 +1,8 @@
 //! Facts for each kind of finding, with which a front end tests that it shows them all.
 
 use crate::{
-    BackupShortage, ClusterSize, Facts, FindingKind, Impairment, LimitCounts, Progress, Quorum,
-    QuotaUsage, Validity,
+    BackupShortage, ClusterSize, Facts, FindingKind, Impairment, LargeIndex, LimitCounts, Progress,
+    Quorum, QuotaUsage, Validity,
 };
 
 impl<M> Facts<M> {
@@ -44,6 +44,10 @@ impl<M> Facts<M> {
             }
             FindingKind::BackupRetention => {
                 facts.backup_shortages.push((member, BackupShortage::RetentionShortened));
+            }
+            FindingKind::MemoryLow => {
+                let index = LargeIndex { index_bytes: 70 << 20, limit_bytes: 192 << 20 };
+                facts.large_indexes.push((member, index));
             }
             FindingKind::Certificate => {
                 facts.certificates.push((member, Validity { not_before_s: None, not_after_s: 0 }));

@@ -1,6 +1,6 @@
 //! What a front end has observed, and the thresholds that apply to single observations.
 
-use crate::{BackupShortage, Impairment, LimitCounts};
+use crate::{BackupShortage, Impairment, LargeIndex, LimitCounts};
 
 /// How many raft entries a member may lag. etcd rejects writes when its applied index is this far behind its commit
 /// index.
@@ -44,6 +44,8 @@ pub struct Facts<M> {
     pub remote_conditions: Vec<(M, String)>,
     /// The shortages of disk space that backup jobs have reported, each with the member that got the report.
     pub backup_shortages: Vec<(M, BackupShortage)>,
+    /// The members whose key index exceeds its share of their memory.
+    pub large_indexes: Vec<(M, LargeIndex)>,
     /// The impairments of voters. A voter may have several.
     pub impaired_voters: Vec<(M, Impairment)>,
     /// The impairments of learners.
@@ -135,6 +137,7 @@ impl<M> Default for Facts<M> {
             local_conditions: Vec::new(),
             remote_conditions: Vec::new(),
             backup_shortages: Vec::new(),
+            large_indexes: Vec::new(),
             impaired_voters: Vec::new(),
             impaired_learners: Vec::new(),
             progress: Vec::new(),

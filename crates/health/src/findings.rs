@@ -5,8 +5,8 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    BackupShortage, ClusterSize, Expiry, Facts, FindingKind, Impairment, LimitCounts, Quorum,
-    QuotaUsage,
+    BackupShortage, ClusterSize, Expiry, Facts, FindingKind, Impairment, LargeIndex, LimitCounts,
+    Quorum, QuotaUsage,
 };
 
 /// A problem that an operator should know of. The variants are ordered worst first.
@@ -51,6 +51,8 @@ pub enum Finding<M> {
     HistoryShortened,
     /// A backup job that uses the member lacks disk space.
     BackupShortage(M, BackupShortage),
+    /// The member's key index is about to outgrow its memory. Only a warning, because the remedy is a rolling restart.
+    MemoryLow(M, LargeIndex),
     /// A certificate of the member has expired or soon will.
     Certificate {
         /// The member that uses the certificate.
@@ -121,6 +123,9 @@ pub fn findings<M: Clone + PartialEq>(mut facts: Facts<M>) -> Vec<Finding<M>> {
     for (member, shortage) in facts.backup_shortages {
         found.push(Finding::BackupShortage(member, shortage));
     }
+    for (member, index) in facts.large_indexes {
+        found.push(Finding::MemoryLow(member, index));
+    }
     found.extend(facts.certificates.into_iter().filter_map(|(member, validity)| {
         let expiry = validity.warning(facts.now_s)?;
         Some(Finding::Certificate { member, not_after_s: validity.not_after_s, expiry })
@@ -178,6 +183,7 @@ impl<M> Finding<M> {
             Self::QuotaLow(..) => FindingKind::QuotaLow,
             Self::HistoryShortened => FindingKind::HistoryShortened,
             Self::BackupShortage(_, shortage) => shortage.kind(),
+            Self::MemoryLow(..) => FindingKind::MemoryLow,
             Self::Certificate { .. } => FindingKind::Certificate,
             Self::Limit(..) => FindingKind::Limit,
             Self::Promotable(_) => FindingKind::Promotable,
@@ -204,6 +210,7 @@ impl<M> Finding<M> {
             | Self::RemoteCondition(member, _)
             | Self::QuotaLow(member, _)
             | Self::BackupShortage(member, _)
+            | Self::MemoryLow(member, _)
             | Self::Certificate { member, .. }
             | Self::Limit(member, _)
             | Self::Promotable(member) => std::slice::from_ref(member),

@@ -56,6 +56,7 @@ kinds! {
     HistoryShortened = "history_shortened", Healthy;
     BackupsStopped = "backups_stopped", Healthy;
     BackupRetention = "backup_retention", Healthy;
+    MemoryLow = "memory_low", Healthy;
     Certificate = "certificate", Healthy;
     Limit = "limit", Healthy;
     Promotable = "promotable", Healthy;

@@ -13,6 +13,7 @@ mod facts;
 mod findings;
 mod impairment;
 mod kind;
+mod large_index;
 mod limit_counts;
 mod stop;
 #[cfg(test)]
@@ -24,6 +25,7 @@ pub use facts::{ClusterSize, Expiry, Facts, Progress, Quorum, QuotaUsage, Validi
 pub use findings::{Finding, Verdict, findings};
 pub use impairment::Impairment;
 pub use kind::FindingKind;
+pub use large_index::LargeIndex;
 pub use limit_counts::LimitCounts;
 pub use stop::{StopVerdict, VoterState, may_stop};
 pub use voter_set::{VoterSet, quorum_size};

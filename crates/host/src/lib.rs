@@ -8,6 +8,7 @@
 //! the C library's `getrandom`, which also seeds hash maps, tokio and openraft.
 
 pub mod files;
+pub mod memory;
 pub mod net;
 pub mod simulation;
 pub mod task;

@@ -15,6 +15,7 @@ use tokio::sync::watch;
 use tonic::Status;
 
 use super::backlog::UnsentBytes;
+use super::backlog::readers::Reader;
 use crate::cadence::Cadence;
 use crate::rpc::frame::Frame;
 use crate::rpc::response_body::Answer;
@@ -27,6 +28,8 @@ pub struct Activity {
     calls: AtomicUsize,
     has_answered: AtomicBool,
     closes: watch::Sender<bool>,
+    /// The connection's part of the unsent responses.
+    pub(crate) reader: Arc<Reader>,
 }
 
 thread_local! {
@@ -108,7 +111,7 @@ impl Drop for Call {
 pub struct Piece {
     frame: Frame,
     call: Call,
-    _unsent: UnsentBytes,
+    unsent: UnsentBytes,
 }
 
 impl Buf for Piece {
@@ -126,6 +129,7 @@ impl Buf for Piece {
 
     fn advance(&mut self, count: usize) {
         self.call.0.has_answered.store(true, Relaxed);
+        self.unsent.record_progress();
         self.frame.advance(count);
     }
 }
@@ -149,7 +153,7 @@ impl Body for CallBody {
             self.call.0.has_answered.store(true, Relaxed);
         }
         let piece = |frame: Frame| Piece {
-            _unsent: UnsentBytes::count(frame.remaining()),
+            unsent: UnsentBytes::count(frame.remaining()).held_by(&self.call.0.reader),
             frame,
             call: Call::open(self.call.0.clone()),
         };

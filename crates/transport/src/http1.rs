@@ -56,6 +56,7 @@ pub async fn serve<S, H, F>(
             Ended::Over | Ended::Slow => return,
             Ended::Idle => {}
         },
+        () = activity.reader.must_disconnect() => return,
         _ = stop.wait_for(|stop| *stop) => {}
         () = steering.http1_request_must_end(|| activity.has_calls()) => return,
     }

@@ -14,6 +14,7 @@ use tokio::time::Instant;
 
 use super::activity::{Activity, Call, CallBody};
 use super::admission::{Admission, ConnectionSlot};
+use super::backlog::readers;
 pub use super::bind::{bind, bind_one_family};
 use super::cadence::IS_BACK_TO_BACK;
 use super::detect::{Protocol, Rewind, recognize};
@@ -331,9 +332,11 @@ impl<S: Service> Handler<S> {
         request: Request<Incoming>,
         activity: Arc<Activity>,
     ) -> Result<Response<CallBody>, h2::Error> {
+        let reader = activity.reader.clone();
         let call = Call::open(activity);
         let version = request.version();
         let answer = pin!(self.service.answer(self.port, self.connection, request));
+        let answer = readers::CURRENT.scope(reader, answer);
         let answer = IS_BACK_TO_BACK.scope(call.cadence().called(Instant::now), answer).await;
         call.cadence().answered(Instant::now);
         if status::is_unprocessed(&answer) {

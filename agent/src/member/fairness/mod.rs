@@ -1,16 +1,18 @@
 //! Shares a busy member between its callers (docs/design/decisions/0029).
 //!
-//! Writes, reads on blocking threads, usage scans and long responses each wait in a `FairQueue`. Short reads from memory,
-//! lease renewals, health checks and administration pass through none.
+//! Large requests, writes, reads on blocking threads, usage scans and long responses each wait in a `FairQueue`. Short
+//! reads from memory, lease renewals, health checks and administration pass through none.
 
 mod caller;
 mod list_pace;
 mod queue;
+mod request_memory;
 mod write_turn;
 mod write_window;
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use host::memory::Buffer;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
@@ -36,6 +38,7 @@ const LONG_RESPONSE_BYTES: usize = 32 << 10;
 
 /// The queues of one member.
 pub struct Fairness {
+    requests: FairQueue,
     writes: FairQueue,
     /// Locked before `writes`.
     write_window: Mutex<WriteWindow>,
@@ -50,6 +53,7 @@ impl Default for Fairness {
     fn default() -> Self {
         let window = WriteWindow::new(Instant::now());
         Self {
+            requests: FairQueue::new(Buffer::Requests.bytes()),
             writes: FairQueue::new(window.bytes()),
             write_window: Mutex::new(window),
             reads: FairQueue::new(READS_MAX),
@@ -104,7 +108,7 @@ impl Fairness {
 
     /// The number of requests that are waiting for a turn.
     pub fn waiting(&self) -> usize {
-        let queues = [&self.writes, &self.reads, &self.usage_scans, &self.sends];
+        let queues = [&self.requests, &self.writes, &self.reads, &self.usage_scans, &self.sends];
         queues.into_iter().map(FairQueue::waiting).sum()
     }
 

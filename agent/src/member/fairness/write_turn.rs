@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use api::Error;
+use host::memory::Buffer;
 use store::{Command, Op, Outcome};
 use tokio::runtime::Handle;
 use tokio::time::{Instant, sleep};
@@ -18,8 +19,8 @@ const CALL_BYTES: usize = 2 << 10;
 /// A longer command is [`Size::Large`]. A Kubernetes lease has less than 1 KiB.
 const SMALL_BYTES_MAX: usize = 4 << 10;
 
-/// Beyond this, the callers with the most waiting writes are refused.
-const BACKLOG_MAX: Backlog = Backlog { turns: 20_000, cost: 256 << 20 };
+/// Beyond this many waiting writes, or [`Buffer::WaitingWrites`], the callers with the most are refused.
+const WAITING_MAX: usize = 20_000;
 
 /// etcd's default request timeout.
 const WAIT_MAX: Duration = Duration::from_secs(7);
@@ -47,7 +48,7 @@ impl<'a> WriteTurn<'a> {
     /// Waits until `command` may be proposed.
     ///
     /// # Errors
-    /// `TooManyRequests` beyond [`BACKLOG_MAX`]. `NotProposed` after [`WAIT_MAX`].
+    /// `TooManyRequests` beyond [`WAITING_MAX`]. `NotProposed` after [`WAIT_MAX`].
     pub(crate) async fn take(
         member: &'a Member,
         caller: CallerId,
@@ -112,7 +113,7 @@ fn is_queued(op: &Op) -> bool {
 }
 
 async fn wait(member: &Member, turn: &mut Turn) -> Result<(), Error> {
-    if turn.overflows(BACKLOG_MAX) {
+    if turn.overflows(Backlog { turns: WAITING_MAX, cost: Buffer::WaitingWrites.bytes() }) {
         return Err(Error::TooManyRequests);
     }
     tokio::select! {

@@ -6,11 +6,11 @@
 
 use std::time::Duration;
 
+use host::memory::Buffer;
 use tokio::time::Instant;
 
 /// The smallest window: about 150 small writes, which is enough for group commit.
 const BYTES_MIN: usize = 384 << 10;
-const BYTES_MAX: usize = 32 << 20;
 
 /// The accepted queueing time, unless a quarter of the latency without load is more.
 const QUEUEING_MAX: Duration = Duration::from_millis(3);
@@ -64,7 +64,7 @@ impl WriteWindow {
         if now - self.period.start < PERIOD_MIN {
             return None;
         }
-        self.bytes = self.next_bytes().clamp(self.bytes_min, BYTES_MAX);
+        self.bytes = self.next_bytes().clamp(self.bytes_min, Buffer::WriteWindow.bytes());
         self.period = Period::new(now);
         Some(self.bytes)
     }

@@ -81,6 +81,7 @@ fn message(
         Finding::LocalCondition(line) => line.clone(),
         Finding::RemoteCondition(_, line) => format!("member {name}: {line}"),
         Finding::BackupShortage(_, shortage) => shortage.advice(name),
+        Finding::MemoryLow(_, index) => index.advice(&format!("member {name}")),
         Finding::Limit(_, counts) => counts.advice(name),
         Finding::WrongSize(size) => wrong_size(*size),
         Finding::QuotaLow(_, usage) => format!(
@@ -201,6 +202,7 @@ mod tests {
                 FindingKind::HistoryShortened => ("history is shorter", "--quota-backend-bytes"),
                 FindingKind::BackupsStopped => ("member b have stopped", "add space"),
                 FindingKind::BackupRetention => ("member b have a shortened", "add space"),
+                FindingKind::MemoryLow => ("member b may run out of memory", "raise"),
                 FindingKind::Certificate => ("member b", "replace it"),
                 FindingKind::Limit => ("member b", "quoratectl limit list"),
                 FindingKind::Promotable => ("learner b", "member promote 2"),

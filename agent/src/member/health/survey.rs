@@ -192,6 +192,9 @@ impl SurveyedMember {
             facts.backup_shortages.push((named.clone(), shortage));
         }
         facts.is_history_shortened |= report.is_history_shortened;
+        if let Some(index) = &report.large_index {
+            facts.large_indexes.push((named.clone(), **index));
+        }
         facts.limits.push((named.clone(), report.limits));
         if let Some(not_after_s) = report.certificate_ends_s {
             facts.certificates.push((named.clone(), Validity { not_before_s: None, not_after_s }));

@@ -1,15 +1,13 @@
 //! Applied rows that have not been dispatched to watchers yet.
 
+use host::memory::Buffer;
 use parking_lot::Mutex;
 use store::watch::StreamId;
 use store::{Change, Previous, Row};
 use tokio::sync::Notify;
 
-/// Bytes of rows that may wait for the hub task. Beyond, they are dropped and watchers read them
-/// back from history.
-const BYTES_MAX: usize = 16 << 20;
-
-/// The queue between the apply task, which must not wait, and the hub task.
+/// The queue between the apply task, which must not wait, and the hub task. Beyond [`Buffer::WatchInbox`], the
+/// rows are dropped and watchers read them back from history.
 #[derive(Debug, Default)]
 pub(super) struct Inbox {
     queue: Mutex<Queue>,
@@ -57,7 +55,8 @@ impl Inbox {
                 queue.rows.push(row.clone());
             }
         }
-        if queue.bytes > host::limit("watch inbox bytes", BYTES_MAX, 256..=16_384) {
+        if queue.bytes > host::limit("watch inbox bytes", Buffer::WatchInbox.bytes(), 256..=16_384)
+        {
             queue.lose();
         }
         let news = queue.lost || queue.rows.len() > before;

@@ -18,6 +18,7 @@ use tokio::time::{Instant, Sleep};
 use tonic::codec::{Codec, Streaming};
 use tonic::{Code, Status};
 use tonic_prost::ProstCodec;
+use transport::backlog::{self, MemoryPermit};
 
 use super::guard::Guard;
 use super::hub::Hub;
@@ -46,7 +47,7 @@ pub struct WatchStream {
     /// Where long chunks wait, and for whom.
     share: Option<(Arc<Fairness>, CallerId)>,
     /// The wait of the next chunk. It is a task, because a body that is no longer polled must not keep a turn.
-    wait: Option<JoinHandle<()>>,
+    wait: Option<JoinHandle<MemoryPermit>>,
     ended: bool,
 }
 
@@ -140,10 +141,11 @@ impl WatchStream {
     fn poll_chunk(&mut self, cx: &mut Context<'_>) -> Poll<Result<Bytes, Status>> {
         loop {
             std::task::ready!(self.delivery.poll_ready(cx))?;
-            std::task::ready!(self.poll_turn(cx));
+            let _memory = std::task::ready!(self.poll_turn(cx));
             self.ask_again();
             let mut chunk = Vec::new();
-            if self.delivery.encode(&self.source.header(), CHUNK_BYTES, &mut chunk).made_room {
+            let bytes_goal = CHUNK_BYTES.min(backlog::piece_bytes());
+            if self.delivery.encode(&self.source.header(), bytes_goal, &mut chunk).made_room {
                 self.hub.resume(self.id);
             }
             if !chunk.is_empty() {
@@ -153,21 +155,30 @@ impl WatchStream {
     }
 
     /// Ready when the next chunk may be encoded.
-    fn poll_turn(&mut self, cx: &mut Context<'_>) -> Poll<()> {
-        let Some((fairness, caller)) = &self.share else { return Poll::Ready(()) };
+    fn poll_turn(&mut self, cx: &mut Context<'_>) -> Poll<Option<MemoryPermit>> {
+        let Some((fairness, caller)) = &self.share else { return Poll::Ready(None) };
         let bytes = self.delivery.ready_bytes().min(CHUNK_BYTES);
         // The reader of this body takes a pause for the end of a message.
         if !Fairness::is_long(bytes) || self.delivery.is_within_message() {
-            return Poll::Ready(());
+            return Poll::Ready(None);
         }
+        // Only a stream that cannot split messages copies large events whole.
+        let copied_bytes = if self.delivery.splits_messages() {
+            0
+        } else {
+            self.delivery.ready_bytes().min(self.hub.options().request_bytes_max)
+        };
         let wait = self.wait.get_or_insert_with(|| {
             let (fairness, caller) = (fairness.clone(), *caller);
-            tokio::spawn(async move { fairness.wait_to_send(caller, Size::Small, bytes).await })
+            tokio::spawn(async move {
+                fairness.wait_to_send(caller, Size::Small, bytes).await;
+                MemoryPermit::wait(copied_bytes).await
+            })
         });
         // The task fails only when the runtime stops.
-        let _ = std::task::ready!(Pin::new(wait).poll(cx));
+        let memory = std::task::ready!(Pin::new(wait).poll(cx)).ok();
         self.wait = None;
-        Poll::Ready(())
+        Poll::Ready(memory)
     }
 
     /// Cancels watchers that have lost their permission. Called once events are ready and before they are

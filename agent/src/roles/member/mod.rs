@@ -107,6 +107,7 @@ pub(super) fn run_logged(
     config: Config,
     supervisor: Option<Arc<dyn Supervisor>>,
 ) -> anyhow::Result<()> {
+    host::memory::set_limit(config.tuning.memory_bytes);
     if config.memory_lock {
         crate::process::mlock::lock()?;
     }

@@ -2,12 +2,13 @@
 
 use std::time::Duration;
 
+use host::memory::Buffer;
 use raft::PeerListener;
 
 use super::seeds;
 use crate::config::limits::{Limits, lease_ttl_min_s};
 use crate::config::{ClusterState, Config, Quota, Url};
-use crate::member::{http_rules, watch};
+use crate::member::{http_rules, index_memory, watch};
 
 /// Maximum bytes of raft log kept for lagging members, regardless of the number of entries.
 const LOG_BYTES_MAX: u64 = 512 << 20;
@@ -37,7 +38,13 @@ pub fn web(config: &Config) -> http_rules::HttpRules {
 /// The watch hub's options.
 pub fn watching(config: &Config) -> watch::Options {
     let limits = limits(config);
-    let usual = store::watch::Limits::default();
+    let usual = store::watch::Limits {
+        total_bytes_max: Buffer::WatchOutboxes.bytes(),
+        stream_bytes_max: Buffer::WatchBatch.bytes(),
+        recent_bytes_max: Buffer::WatchBatch.bytes(),
+        catch_up_bytes_max: Buffer::WatchBatch.bytes(),
+        ..Default::default()
+    };
     watch::Options {
         limits: store::watch::Limits {
             fragment_bytes_max: limits.message_bytes_max(),
@@ -128,7 +135,9 @@ pub fn raft(
                 64..=65_536,
             ),
             max_txn_ops: config.limits.txn_ops_max,
-            ..store::Options::default()
+            response_bytes_max: Buffer::RowLists.bytes(),
+            large_index_bytes: Buffer::KeyIndex.bytes() as u64,
+            report_large_index: index_memory::warn,
         },
         observers,
     }

@@ -15,7 +15,7 @@ use tonic::{Code, Status};
 use super::encode::{EncodeError, Encoder, PIECE_BYTES};
 use super::errors::{self, JSON};
 use super::headers;
-use super::value_stream::Requests;
+use super::value_stream::{Requests, json_bytes_max};
 use crate::member::Member;
 use crate::member::request::RequestContext;
 use crate::metrics::request_stages::{self, Stage};
@@ -66,9 +66,15 @@ async fn answer_in_time(
     body: Incoming,
 ) -> Result<Frame, Failure> {
     let timeout = headers::timeout(caller.headers)?;
-    let requests = Requests::new(body, call.request, member.limits.message_bytes_max());
+    let message_bytes_max = member.limits.message_bytes_max();
+    let body_bytes = body.size_hint().lower().min(json_bytes_max(message_bytes_max) as u64);
+    let requests = Requests::new(body, call.request, message_bytes_max);
     let answer = async {
+        let mut turn = member.fairness.request_turn(&context.client, body_bytes as usize).await?;
         let request = requests.only().await?;
+        if method.waits_for_others() {
+            drop(turn.take());
+        }
         request_stages::passed(Stage::Message);
         grpc::respond(member, method, caller, context, request.into()).await
     };

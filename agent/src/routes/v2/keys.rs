@@ -10,7 +10,7 @@ use store::v2::{Error, ErrorCode, Path};
 use super::form::{Form, FormError};
 use super::parameters::{Parameters, wrong};
 use super::percent::{self, Plus};
-use super::{KEYS, answer, below, events, login};
+use super::{KEYS, answer, below, events, known_bytes, login};
 use crate::member::Member;
 use crate::member::auth::Credentials;
 use crate::member::caller_limits::PacedBody;
@@ -60,6 +60,11 @@ async fn respond(
     puts: PutMode,
 ) -> Result<Response<Answer>, Error> {
     let invalid = |error: FormError| wrong(ErrorCode::InvalidForm, &error.to_string());
+    // Only writes have a body that is kept, and no write waits for another client.
+    let is_write = matches!(*request.method(), Method::PUT | Method::POST);
+    let body_bytes = if is_write { known_bytes(request.body()) } else { 0 };
+    let body_bytes = body_bytes.min(member.limits.request_bytes_max);
+    let _turn = member.fairness.request_turn(&context.client, body_bytes).await?;
     let form = Form::of(&mut request, member.limits.request_bytes_max).await.map_err(invalid)?;
     let method = request.method();
     let mut parameters = Parameters::read(&form, method)?;

@@ -7,6 +7,7 @@ use api::Error;
 use api::etcdserverpb::RangeRequest;
 use bytes::Bytes;
 use futures::stream::try_unfold;
+use host::memory::Buffer;
 use raft::Node;
 use store::{Deferred, RangePieces, ReadError, ResponsePieces};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
@@ -16,7 +17,7 @@ use crate::member::Member;
 use crate::member::fairness::{CallerId, Fairness, Size};
 use crate::member::fault;
 use crate::metrics::request_stages::{self, Stage};
-use transport::backlog::{self, MemoryPermit};
+use transport::backlog::{self, HeldMemory, MemoryPermit};
 use transport::rpc::frame::Frame;
 use transport::rpc::response_body::{self, Frames};
 use transport::rpc::status::Failure;
@@ -37,6 +38,8 @@ pub struct LongRange {
     caller: CallerId,
     size: Size,
     node: Node,
+    /// The row lists in `pieces`.
+    _rows: Option<HeldMemory>,
 }
 
 enum Pieces {
@@ -49,6 +52,22 @@ impl Pieces {
         match self {
             Self::Range(pieces) => pieces.bytes_left(),
             Self::Deferred(pieces) => pieces.bytes_left(),
+        }
+    }
+
+    /// An upper bound for the length of the next piece, which may exceed `bytes_goal` by one row.
+    fn next_bytes_max(&self, bytes_goal: usize) -> usize {
+        let row_bytes_max = match self {
+            Self::Range(pieces) => pieces.row_bytes_max(),
+            Self::Deferred(pieces) => pieces.row_bytes_max(),
+        };
+        self.bytes_left().min(bytes_goal as u64 + row_bytes_max) as usize
+    }
+
+    fn reserved_bytes(&self) -> usize {
+        match self {
+            Self::Range(pieces) => pieces.reserved_bytes(),
+            Self::Deferred(pieces) => pieces.reserved_bytes(),
         }
     }
 
@@ -107,13 +126,19 @@ impl LongRange {
             let _turn = turn;
             open()
         });
-        let pieces = pieces.await.map_err(|_| Error::Stopped)?.map_err(fault::read)?;
+        let pieces = pieces.await.map_err(|_| Error::Stopped)?.map_err(fault::read);
+        if matches!(pieces, Err(Error::ResourceExhausted(_))) {
+            // Too late for this response, but its retry finds the memory that stalled clients have held.
+            backlog::disconnect_stalled(Buffer::RowLists.bytes() / 2);
+        }
+        let pieces = pieces?;
+        let _rows = HeldMemory::charge(pieces.reserved_bytes());
         match pieces.bytes_left() {
             bytes @ ..=MESSAGE_BYTES_MAX => {
                 let (fairness, node) = (member.fairness.clone(), member.node.clone());
                 let message_bytes = bytes as usize;
                 let size = if Fairness::is_long(message_bytes) { Size::Large } else { Size::Small };
-                Ok(Self { pieces, applied_at, message_bytes, fairness, caller, size, node })
+                Ok(Self { pieces, applied_at, message_bytes, fairness, caller, size, node, _rows })
             }
             bytes => Err(too_long(bytes)),
         }
@@ -204,10 +229,11 @@ impl Sending {
             range.fairness.wait_to_send(range.caller, range.size, bytes).await;
         }
         let (message_bytes, applied_at) = (range.message_bytes, range.applied_at);
+        // The connection counts the piece itself, as soon as it has it.
+        let _memory = MemoryPermit::wait(range.pieces.next_bytes_max(bytes)).await;
         let made = range.next_piece().await;
         let (piece, range) = made.map_err(|error| failure(error, applied_at))?;
         let bytes = piece.unwrap_or_default();
-        backlog::admit(bytes.len()).map_err(|error| failure(error, applied_at))?;
         let piece = Bytes::from_owner(Piece { bytes, _place: place.ok() });
         let frame =
             if has_begun { Frame::plain(piece) } else { Frame::opening(message_bytes, piece) };

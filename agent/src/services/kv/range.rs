@@ -12,7 +12,7 @@ use crate::member::fairness::{CallerId, Fairness, Size};
 use crate::member::fault;
 use crate::member::{Member, admission, decode};
 use crate::services::reply::{Message, Reply};
-use transport::backlog;
+use transport::backlog::{self, MemoryPermit};
 use transport::rpc::frame::Frame;
 use transport::rpc::status::Failure;
 
@@ -43,11 +43,12 @@ pub async fn range(member: &Member, access: &Access, raw: Bytes) -> Result<Reply
 
 async fn read(member: &Member, caller: CallerId, request: &RangeRequest) -> Result<Reply, Failure> {
     let quick = QuickReadLimits { rows_max: QUICK_ROWS_MAX, bytes_max: backlog::whole_bytes() };
+    // A single key-value pair may exceed `quick`. Without memory for it, the long way waits and reads it again.
     if let Some(encoded) =
         member.store.range_quick(request, &member.header(), quick).map_err(fault::read)?
+        && let Some(_memory) = MemoryPermit::try_take(encoded.len())
     {
         let bytes = encoded.len();
-        backlog::admit(bytes)?;
         let frame = Frame::message(encoded);
         if Fairness::is_long(bytes) {
             return Ok(Box::pin(in_turn(member, caller, Size::of_range(request), frame)).await);
@@ -60,7 +61,6 @@ async fn read(member: &Member, caller: CallerId, request: &RangeRequest) -> Resu
 
 /// Returns a long response once it may be sent.
 async fn in_turn(member: &Member, caller: CallerId, size: Size, frame: Frame) -> Reply {
-    let _unsent = backlog::UnsentBytes::count(frame.message_bytes());
     member.fairness.wait_to_send(caller, size, frame.message_bytes()).await;
     Reply::Whole(frame)
 }

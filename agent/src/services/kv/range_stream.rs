@@ -71,6 +71,7 @@ impl Stream {
     /// neither a thread nor a turn.
     async fn next(self) -> Result<Option<(Frame, Self)>, Failure> {
         let mut chunks = self.chunks;
+        let _memory = backlog::MemoryPermit::wait(self.member.limits.request_bytes_max).await;
         let turn = self.member.fairness.read_turn(self.caller, Size::Large).await;
         let made = host::task::spawn_blocking(move || {
             let _turn = turn;
@@ -79,7 +80,6 @@ impl Stream {
         let (chunk, chunks) = made.await.map_err(|_| Error::Stopped)?;
         let Some(encoded) = chunk.transpose().map_err(fault::read)? else { return Ok(None) };
         self.right.confirm(&self.member)?;
-        backlog::admit(encoded.len())?;
         let frame = Frame::wrapped(RANGE_RESPONSE_TAG, encoded);
         Ok(Some((frame, Self { chunks, ..self })))
     }

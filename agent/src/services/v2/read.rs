@@ -69,7 +69,9 @@ async fn list_long(member: &Arc<Member>, caller: CallerId, read: Read) -> Result
             try_list(&member, &read, permit)
         });
         match attempt.await.map_err(|_| api::Error::Stopped)?? {
-            Attempt::Listed(answer) => return Ok(answer),
+            Attempt::Listed(answer, permit) => {
+                return Ok(Answer { json: permit.hold(answer.json), ..answer });
+            }
             Attempt::Needs(bytes) => reserved = Some((MemoryPermit::take(bytes).await?, bytes)),
         }
     }
@@ -77,7 +79,7 @@ async fn list_long(member: &Arc<Member>, caller: CallerId, read: Read) -> Result
 }
 
 enum Attempt {
-    Listed(Answer),
+    Listed(Answer, MemoryPermit),
     /// This many bytes are not free now. The listing is dropped while the request waits for them.
     Needs(usize),
 }
@@ -93,8 +95,8 @@ fn try_list(
     let Some(permit) = reserved.or_else(|| MemoryPermit::try_take(bytes)) else {
         return Ok(Attempt::Needs(bytes));
     };
-    let json = permit.hold(json::listing_with_capacity(&listing, bytes).into());
-    Ok(Attempt::Listed(answer(&listing, json)))
+    let json = json::listing_with_capacity(&listing, bytes).into();
+    Ok(Attempt::Listed(answer(&listing, json), permit))
 }
 
 fn answer(listing: &Listing, json: Bytes) -> Answer {

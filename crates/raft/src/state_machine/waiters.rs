@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::time::Duration;
 
 use api::Error;
+use host::memory::Buffer;
 use parking_lot::Mutex;
 use rand::RngExt;
 use store::{CommandId, Delivery, MemberId, Outcome};
@@ -14,14 +15,6 @@ use tokio::time::Instant;
 /// Maximum number of in-flight proposals from this member's clients. etcd returns "too many requests" when the gap
 /// between the commit and applied indexes exceeds 5,000; this limit applies to in-flight proposals.
 pub(crate) const PROPOSALS_IN_FLIGHT_MAX: usize = 20_000;
-
-/// Maximum total size of in-flight commands. Each stays in memory until it is applied, and a thousand maximum-size
-/// commands must not exhaust the process's memory.
-pub(crate) const PROPOSAL_BYTES_IN_FLIGHT_MAX: usize = 256 << 20;
-
-/// Bytes of key-value pairs that are copied into replies while applying, divided among the
-/// proposals in flight. Larger replies are encoded while they are sent.
-const INLINE_REPLY_BYTES: usize = 64 << 20;
 
 /// How often waiters are scanned for expired deadlines, and so the maximum delay of a timeout. Small compared with
 /// the minimum request timeout of 5 seconds.
@@ -99,7 +92,7 @@ impl Waiters {
     ///
     /// # Errors
     /// [`Error::TooManyRequests`] if [`PROPOSALS_IN_FLIGHT_MAX`] proposals are in flight, or this one would exceed
-    /// [`PROPOSAL_BYTES_IN_FLIGHT_MAX`]. A proposal is always accepted if no other is in flight.
+    /// [`Buffer::WaitingWrites`]. A proposal is always accepted if no other is in flight.
     pub(crate) fn register(
         &self,
         id: CommandId,
@@ -112,7 +105,7 @@ impl Waiters {
         let (sender, receiver) = oneshot::channel();
         // From here on, dropping `waiting` decrements the counters.
         let waiting = Waiting { waiters: self, sequence: id.sequence, bytes, receiver };
-        let is_too_much = others > 0 && others_bytes + bytes > PROPOSAL_BYTES_IN_FLIGHT_MAX;
+        let is_too_much = others > 0 && others_bytes + bytes > Buffer::WaitingWrites.bytes();
         if others >= PROPOSALS_IN_FLIGHT_MAX || is_too_much {
             return Err(Error::TooManyRequests);
         }
@@ -133,7 +126,8 @@ impl Waiters {
         if id.member != self.member || !self.shard(id.sequence).lock().contains_key(&id.sequence) {
             return Delivery::Discard;
         }
-        let share = INLINE_REPLY_BYTES / self.in_flight().max(1);
+        // Larger replies are encoded while they are sent.
+        let share = Buffer::WriteResponses.bytes() / self.in_flight().max(1);
         Delivery::Send { inline_bytes_max: share.min(transport::backlog::whole_bytes()) }
     }
 
@@ -379,7 +373,7 @@ mod tests {
     #[test]
     fn long_commands_are_bounded_by_their_bytes() {
         let waiters = Waiters::new(MemberId(1));
-        let half = PROPOSAL_BYTES_IN_FLIGHT_MAX / 2;
+        let half = Buffer::WaitingWrites.bytes() / 2;
         let register = |bytes| waiters.register(waiters.next_id(), bytes, later(), None);
         let (first, second) = (register(half).expect("room"), register(half).expect("room"));
         assert_eq!(register(1).err(), Some(Error::TooManyRequests));
@@ -387,7 +381,7 @@ mod tests {
         let third = register(half).expect("below the limit again");
         drop((second, third));
         assert!(
-            register(PROPOSAL_BYTES_IN_FLIGHT_MAX + 1).is_ok(),
+            register(Buffer::WaitingWrites.bytes() + 1).is_ok(),
             "a single command is never rejected"
         );
         assert_eq!(waiters.bytes_in_flight.load(Ordering::Relaxed), 0);

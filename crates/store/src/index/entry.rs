@@ -40,6 +40,12 @@ struct PastVersion {
 
 const READ: u32 = 1 << 31;
 
+/// What a key takes besides its entry and its bytes: the unused part of its leaf, its head, and the allocator's rounding.
+const KEY_OVERHEAD_BYTES: usize = 32;
+
+/// What an older version takes: itself, the unused part of its list, and its share of the list's first allocation.
+pub(super) const PAST_VERSION_BYTES: u64 = 2 * size_of::<PastVersion>() as u64;
+
 #[cfg(test)]
 thread_local! {
     /// Number of key lookups by this thread, so that tests can measure the cost of a count without a clock.
@@ -149,6 +155,17 @@ impl Entry {
     /// Puts the newest version's record back in memory.
     pub fn cache(&mut self, record: Record) {
         self.record = Some(record);
+    }
+
+    /// The estimated memory of an entry for `key` that has one version, without the record.
+    pub fn first_version_bytes(key: &[u8]) -> u64 {
+        (size_of::<Self>() + KEY_OVERHEAD_BYTES + key.len()) as u64
+    }
+
+    /// The estimated memory of the entry, without the record.
+    pub fn memory_bytes(&self) -> u64 {
+        let past = self.past.as_deref().map_or(0, |past| past.versions.len());
+        Self::first_version_bytes(&self.key) + past as u64 * PAST_VERSION_BYTES
     }
 
     pub fn key(&self) -> &[u8] {

@@ -48,6 +48,11 @@ impl Leaf {
         self.hot
     }
 
+    /// The sum of [`Entry::memory_bytes`]. Visits every entry.
+    pub fn entry_bytes(&self) -> u64 {
+        self.entries.iter().map(Entry::memory_bytes).sum()
+    }
+
     pub fn spare_rows(&self) -> u32 {
         self.spare_rows
     }

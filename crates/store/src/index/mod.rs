@@ -13,6 +13,7 @@ mod tally;
 
 pub(crate) use bounds::Bounds;
 use branch::Branch;
+use entry::PAST_VERSION_BYTES;
 pub(crate) use entry::{At, Entry, NewVersion, Replaced};
 use leaf::Leaf;
 
@@ -24,6 +25,8 @@ use crate::model::record::Record;
 pub(crate) struct Index {
     root: Branch,
     hot_bytes: u64,
+    /// The sum of [`Entry::memory_bytes`].
+    entry_bytes: u64,
     /// The key at which CLOCK eviction resumes; empty at the start of a sweep.
     hand: Box<[u8]>,
 }
@@ -45,7 +48,7 @@ const EVICT_LEAVES_MAX: usize = 256;
 
 impl Index {
     pub fn new() -> Self {
-        Self { root: Branch::new(), hot_bytes: 0, hand: Box::default() }
+        Self { root: Branch::new(), hot_bytes: 0, entry_bytes: 0, hand: Box::default() }
     }
 
     /// Keys that exist now.
@@ -56,6 +59,11 @@ impl Index {
     /// Memory held by records, bytes.
     pub fn hot_bytes(&self) -> u64 {
         self.hot_bytes
+    }
+
+    /// The estimated memory of the index without its records, bytes.
+    pub fn entry_bytes(&self) -> u64 {
+        self.entry_bytes
     }
 
     /// Estimated mean record size in bytes: cached bytes divided by live keys.
@@ -77,6 +85,8 @@ impl Index {
     ) -> Option<Replaced> {
         let mut added_bytes = 0;
         let outcome = self.root.set(key, |entry| {
+            self.entry_bytes +=
+                if entry.is_some() { PAST_VERSION_BYTES } else { Entry::first_version_bytes(key) };
             let new = make(entry);
             added_bytes = if new.is_cached() { new.record.memory_bytes() } else { 0 };
             new
@@ -136,7 +146,10 @@ impl Index {
             let leaf = self.root.leaf_mut(&start);
             if leaf.spare_rows() > 0 {
                 let position = leaf.position(&start).unwrap_or_else(|position| position);
-                if let Some(stopped) = leaf.trim(position, main, rows_max, removed) {
+                self.entry_bytes -= leaf.entry_bytes();
+                let stopped = leaf.trim(position, main, rows_max, removed);
+                self.entry_bytes += leaf.entry_bytes();
+                if let Some(stopped) = stopped {
                     cursor.0 = leaf.entries()[stopped].key().into();
                     return false;
                 }
@@ -286,6 +299,7 @@ mod tests {
             live += u64::from(leaf.live());
         }
         assert_eq!((index.live(), index.hot_bytes()), (live, hot_bytes));
+        assert_eq!(index.entry_bytes(), index.all().map(Entry::memory_bytes).sum::<u64>());
     }
 
     fn leaves(index: &Index) -> usize {

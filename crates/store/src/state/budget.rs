@@ -35,6 +35,11 @@ impl Budget {
 }
 
 impl Reservation {
+    /// The bytes that count against the budget.
+    pub fn counted_bytes(&self) -> usize {
+        counted(self.bytes)
+    }
+
     /// Reserves memory that the response cannot do without.
     ///
     /// # Errors

@@ -181,6 +181,24 @@ mod tests {
 
     /// Regression test: the budget was enforced only every 1,024 rows, so a member that loaded large values ran out
     /// of memory.
+    /// A member that is killed for memory while it starts must have said why.
+    #[test]
+    fn large_index_is_reported_while_it_is_loaded_and_again_as_it_grows() {
+        static REPORTS: parking_lot::Mutex<Vec<u64>> = parking_lot::Mutex::new(Vec::new());
+        let large_index_bytes = 8 << 20;
+        let report_large_index = |bytes| REPORTS.lock().push(bytes);
+        let mut loader =
+            Store::loader(Options { large_index_bytes, report_large_index, ..Options::default() });
+        for main in 2..14_000 {
+            let key = format!("{main:01000}");
+            let view = RecordView { key: key.as_bytes(), version: 1, ..RecordView::default() };
+            let encoded = Record::encode(&view).as_bytes().into();
+            loader.row(Revision::new(main, 0), RowKind::Put, &encoded).unwrap();
+        }
+        let reported_mib: Vec<_> = REPORTS.lock().iter().map(|bytes| bytes >> 20).collect();
+        assert_eq!(reported_mib, [8, 10, 13]);
+    }
+
     #[test]
     fn large_values_stay_within_the_cache_size_while_they_are_loaded() {
         const VALUE_BYTES: usize = 300 << 10;

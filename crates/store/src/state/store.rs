@@ -33,12 +33,22 @@ pub struct Options {
     /// Bytes for the row lists of all deferred and sorted responses in progress. Local to this
     /// member: it never decides whether a command is applied.
     pub response_bytes_max: usize,
+    /// The [`Store::index_bytes`] above which `report_large_index` is called.
+    pub large_index_bytes: u64,
+    /// Gets the size of a large index, and again whenever that has grown by a quarter. Must not block or use the store.
+    pub report_large_index: fn(u64),
 }
 
 impl Default for Options {
     /// 1 GiB of values, etcd's limit of 128 operations, 256 MiB for responses.
     fn default() -> Self {
-        Self { value_bytes_max: 1 << 30, max_txn_ops: 128, response_bytes_max: 256 << 20 }
+        Self {
+            value_bytes_max: 1 << 30,
+            max_txn_ops: 128,
+            response_bytes_max: 256 << 20,
+            large_index_bytes: u64::MAX,
+            report_large_index: |_| {},
+        }
     }
 }
 
@@ -85,6 +95,8 @@ pub struct Store {
     slice_start: i64,
     /// Not replicated state.
     pub(super) skipped: Option<SkippedValues>,
+    /// The size of the index at the last report; 0 before it. Not replicated state.
+    reported_index_bytes: u64,
 }
 
 impl Store {
@@ -111,6 +123,7 @@ impl Store {
             fresh: Vec::new(),
             slice_start: FIRST_REVISION,
             skipped: None,
+            reported_index_bytes: 0,
         }
     }
 
@@ -149,6 +162,11 @@ impl Store {
     /// Bytes of records held in memory.
     pub fn hot_bytes(&self) -> u64 {
         self.index.hot_bytes()
+    }
+
+    /// The estimated memory that cannot be evicted: the index of all keys and their versions, and the v2 keys.
+    pub fn index_bytes(&self) -> u64 {
+        self.index.entry_bytes() + self.v2.bytes_in_use()
     }
 
     /// Keys that exist now.
@@ -208,6 +226,15 @@ impl Store {
         self.fresh.shrink_to(FRESH_ROWS_KEPT);
         self.slice_start = self.current;
         self.index.evict(self.options.value_bytes_max);
+        self.report_index_growth();
+    }
+
+    fn report_index_growth(&mut self) {
+        let (bytes, reported) = (self.index_bytes(), self.reported_index_bytes);
+        if bytes > self.options.large_index_bytes.max(reported + reported / 4) {
+            self.reported_index_bytes = bytes;
+            (self.options.report_large_index)(bytes);
+        }
     }
 
     /// Makes a version the newest of its key and keeps leases and counters in step. Returns the

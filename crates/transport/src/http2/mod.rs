@@ -12,6 +12,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::TryFutureExt;
+use host::memory::{self, Buffer};
 use http::{Request, Response};
 use hyper::body::Incoming;
 use hyper::server::conn::http2;
@@ -27,11 +28,9 @@ use super::activity::{Activity, CallBody};
 use super::rejections::Rejections;
 use super::scheduling::in_turn_if;
 
-const STREAM_WINDOW_BYTES: u32 = 1 << 20;
-const CONNECTION_WINDOW_BYTES: u32 = 8 << 20;
+/// The part of a connection's window that is for the requests that are being read.
+const CONNECTION_WINDOW_BYTES: usize = 8 << 20;
 const FRAME_BYTES_MAX: u32 = 64 << 10;
-/// Answer bytes buffered for one stream whose client reads slowly.
-const SEND_BUFFER_BYTES_MAX: usize = 1 << 20;
 /// The headers of one request, as for HTTP/1. etcd takes 1 MiB, but a stream holds its headers before it is
 /// authenticated, and that many can fill a `HeaderMap`, so that a proxy panics when it adds one.
 const HEADER_LIST_BYTES_MAX: u32 = 64 << 10;
@@ -80,12 +79,14 @@ pub(crate) async fn serve<S, H, F>(
     let logging = Pin::new(&mut logging);
     tokio::select! {
         () = in_turn_if(|| activity.is_woken_among_others(), coalescer.drive(logging)) => return,
+        () = activity.reader.must_disconnect() => return,
         () = closing.go_away() => {}
     }
     connection.as_mut().graceful_shutdown();
     activity.close();
     tokio::select! {
         () = coalescer.drive(connection) => {}
+        () = activity.reader.must_disconnect() => {}
         () = Box::pin(closing.drained()) => {}
     }
 }
@@ -104,14 +105,22 @@ fn builder(settings: &Settings) -> http2::Builder<InlineExecutor> {
         .timer(TokioTimer::new())
         .auto_date_header(false)
         .max_concurrent_streams(settings.streams_max)
-        .initial_stream_window_size(STREAM_WINDOW_BYTES)
-        .initial_connection_window_size(CONNECTION_WINDOW_BYTES)
+        .initial_stream_window_size(Buffer::StreamWindow.bytes() as u32)
+        .initial_connection_window_size(connection_window_bytes())
         .max_frame_size(FRAME_BYTES_MAX)
         .max_header_list_size(HEADER_LIST_BYTES_MAX)
-        .max_send_buf_size(SEND_BUFFER_BYTES_MAX)
+        .max_send_buf_size(Buffer::StreamSendBuffer.bytes())
         .keep_alive_interval(settings.keepalive_interval)
         .keep_alive_timeout(settings.keepalive_timeout);
     builder
+}
+
+/// A member leaves requests unread while they wait for memory. They must not use up the window of their connection,
+/// because the requests that they wait for could then never arrive.
+fn connection_window_bytes() -> u32 {
+    let waiting_bytes =
+        if memory::limit_bytes().is_some() { Buffer::WaitingRequests.bytes() } else { 0 };
+    (CONNECTION_WINDOW_BYTES + waiting_bytes) as u32
 }
 
 #[cfg(test)]

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use bytes::{Buf, Bytes};
 use http_body::Body;
+use tokio::time::timeout;
 use tonic::Code;
 
 use super::frame::PREFIX_BYTES;
@@ -29,18 +30,60 @@ pub async fn read<B>(body: &mut B, bytes_max: usize) -> Result<Bytes, Failure>
 where
     B: Body<Data = Bytes> + Unpin,
 {
-    tokio::time::timeout(ARRIVAL_TIMEOUT, read_whole(body, bytes_max)).await.unwrap_or_else(|_| {
-        Err(Failure::new(Code::DeadlineExceeded, "timed out waiting for the request message"))
-    })
+    begin(body, bytes_max).await?.finish(body).await
 }
 
-async fn read_whole<B>(body: &mut B, bytes_max: usize) -> Result<Bytes, Failure>
+/// Reads a message up to the end of its prefix, so that the caller can find memory for the rest.
+///
+/// # Errors
+/// See [`read`].
+pub async fn begin<B>(body: &mut B, bytes_max: usize) -> Result<Beginning, Failure>
 where
     B: Body<Data = Bytes> + Unpin,
 {
-    let Some(first) = next_data(body).await? else {
-        return Err(truncated());
+    let prefix = async {
+        let mut first = next_data(body).await?.ok_or_else(truncated)?;
+        loop {
+            if let Some(message_bytes) = announced(&first, bytes_max)? {
+                return Ok(Beginning { first, message_bytes });
+            }
+            let next = next_data(body).await?.ok_or_else(truncated)?;
+            first = [first, next].concat().into();
+        }
     };
+    timeout(ARRIVAL_TIMEOUT, prefix).await.unwrap_or_else(|_| Err(late()))
+}
+
+/// The first bytes of a message, with the whole prefix.
+#[derive(Debug)]
+pub struct Beginning {
+    first: Bytes,
+    message_bytes: usize,
+}
+
+impl Beginning {
+    /// The length that the prefix announces.
+    pub fn message_bytes(&self) -> usize {
+        self.message_bytes
+    }
+
+    /// Reads the rest of the message from the same body.
+    ///
+    /// # Errors
+    /// See [`read`].
+    pub async fn finish<B>(self, body: &mut B) -> Result<Bytes, Failure>
+    where
+        B: Body<Data = Bytes> + Unpin,
+    {
+        let whole = read_whole(self.first, body, self.message_bytes);
+        timeout(ARRIVAL_TIMEOUT, whole).await.unwrap_or_else(|_| Err(late()))
+    }
+}
+
+async fn read_whole<B>(first: Bytes, body: &mut B, bytes_max: usize) -> Result<Bytes, Failure>
+where
+    B: Body<Data = Bytes> + Unpin,
+{
     let message = match split(first, bytes_max)? {
         Split::Whole(message) => message,
         Split::Part(part) => read_rest(part, body, bytes_max).await?,
@@ -134,6 +177,10 @@ pub fn announced(data: &[u8], bytes_max: usize) -> Result<Option<usize>, Failure
         return Err(Failure::new(Code::ResourceExhausted, text));
     }
     Ok(Some(length))
+}
+
+fn late() -> Failure {
+    Failure::new(Code::DeadlineExceeded, "timed out waiting for the request message")
 }
 
 fn truncated() -> Failure {

@@ -149,6 +149,7 @@ fn lines(finding: Finding<u64>, cluster: &ClusterStatus, now_s: i64) -> Vec<Stri
         Finding::BackupShortage(id, shortage) => vec![shortage.advice(&name(id))],
         Finding::HistoryShortened => vec![history_shortened(cluster)],
         Finding::QuotaLow(id, usage) => vec![quota(&name(id), usage)],
+        Finding::MemoryLow(id, index) => vec![index.advice(&name(id))],
         Finding::Certificate { member, not_after_s, .. } => {
             let left = not_after_s.saturating_sub(now_s).div_euclid(DAY_S);
             vec![format!("a certificate of {} expires in {left} days: renew it", name(member))]

@@ -102,6 +102,12 @@ fn database(member: &Member, e: &mut DescriptorEncoder<'_>) -> fmt::Result {
 }
 
 fn process(member: &Member, e: &mut DescriptorEncoder<'_>) -> fmt::Result {
+    let limit = host::memory::limit_bytes().map_or(-1.0, |bytes| bytes as f64);
+    let help = "Memory of the machine, or the lower limit of the container, in bytes";
+    gauge(e, "quorate_memory_limit_bytes", help, limit)?;
+    let index = member.store.read(store::Store::index_bytes) as f64;
+    let help = "Estimated memory of the key index and the v2 keys, in bytes";
+    gauge(e, "quorate_key_index_bytes", help, index)?;
     let slow = member.metrics.slow_requests() as f64;
     let help = "Requests that took longer than --warning-unary-request-duration";
     counter(e, "quorate_slow_requests", help, slow)?;

@@ -29,6 +29,7 @@ fn report() -> Report {
         waits: Vec::new(),
         backup_shortage: None,
         is_history_shortened: false,
+        large_index: None,
         limits: health::LimitCounts::default(),
     }
 }

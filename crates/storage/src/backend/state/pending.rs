@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use host::Instant;
+use host::memory::Buffer;
 use host::thread::Condvar;
 use parking_lot::Mutex;
 use store::{Change, Record, Revision, Row, RowKind};
@@ -52,8 +53,6 @@ const COMMIT_BYTES: usize = 2 << 20;
 const COMMIT_REMOVALS: usize = 1_000;
 /// `enqueue` blocks when more rows than this would wait.
 const QUEUE_ROWS_MAX: usize = 4 * COMMIT_ROWS;
-/// `enqueue` blocks when more bytes of records than this would wait.
-const QUEUE_BYTES_MAX: usize = 16 << 20;
 /// With this many bytes waiting, heavy writes pause. It is low, so that the member with the fastest writer does not fill
 /// the queues of the others.
 const BEHIND_BYTES: usize = COMMIT_BYTES;
@@ -188,7 +187,7 @@ impl Overlay {
 /// Slots the emptied overlay keeps allocated.
 const OVERLAY_SLOTS_KEPT: usize = 4096;
 
-/// The queue of the writer. Bounded by [`QUEUE_ROWS_MAX`], [`QUEUE_BYTES_MAX`] and [`QUEUE_REMOVALS_MAX`].
+/// The queue of the writer. Bounded by [`QUEUE_ROWS_MAX`], [`Buffer::DatabaseQueue`] and [`QUEUE_REMOVALS_MAX`].
 #[derive(Default)]
 pub(crate) struct Queue {
     batching: Batching,
@@ -468,7 +467,7 @@ impl State {
         let rows = self.waiting.rows;
         let bytes = self.waiting.bytes;
         (rows > 0 && rows + more.rows > QUEUE_ROWS_MAX)
-            || (bytes > 0 && bytes + more.bytes > QUEUE_BYTES_MAX)
+            || (bytes > 0 && bytes + more.bytes > Buffer::DatabaseQueue.bytes())
             || self.waiting.removals > QUEUE_REMOVALS_MAX
     }
 

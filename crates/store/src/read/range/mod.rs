@@ -15,7 +15,7 @@ use api::etcdserverpb::{RangeRequest, ResponseHeader};
 use bytes::Bytes;
 pub use chunks::RangeChunks;
 use output::Output;
-pub(crate) use output::row_len;
+pub(crate) use output::{RowLengths, row_len};
 pub use pieces::RangePieces;
 use sorted::Sorted;
 pub use view::QuickReadLimits;

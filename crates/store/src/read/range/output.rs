@@ -45,6 +45,28 @@ pub(crate) fn row_len(record_bytes: usize) -> u64 {
     (1 + encoded_len_varint(record_bytes as u64) + record_bytes) as u64
 }
 
+/// The encoded lengths of some rows.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct RowLengths {
+    pub total: u64,
+    pub longest: u64,
+}
+
+impl RowLengths {
+    pub fn add(&mut self, row_bytes: u64) {
+        self.total += row_bytes;
+        self.longest = self.longest.max(row_bytes);
+    }
+}
+
+impl FromIterator<u64> for RowLengths {
+    fn from_iter<I: IntoIterator<Item = u64>>(rows: I) -> Self {
+        let mut lengths = Self::default();
+        rows.into_iter().for_each(|row_bytes| lengths.add(row_bytes));
+        lengths
+    }
+}
+
 impl Output {
     /// Creates an output for about `bytes_max` bytes; a single row may be longer.
     pub fn new(bytes_max: usize) -> Self {

@@ -27,6 +27,7 @@ pub struct RangePieces {
     tail: Bytes,
     pin: Option<Pin>,
     bytes_left: u64,
+    row_bytes_max: u64,
     /// [`Self::next_quick`] has failed once, and would probably copy more rows in vain.
     is_slow: bool,
 }
@@ -49,14 +50,37 @@ impl RangePieces {
         let (mut head, mut tail) = (Output::new(usize::MAX), Output::new(usize::MAX));
         head.header(header, now);
         tail.end(rows.more(), count);
-        let bytes_left = (head.len() + tail.len()) as u64 + rows.encoded_len(&view)?;
+        let lengths = rows.encoded_len(&view)?;
+        let bytes_left = (head.len() + tail.len()) as u64 + lengths.total;
         let (head, tail, pin) = (head.into_bytes(), tail.into_bytes(), view.into_pin());
-        Ok(Self { shared: shared.clone(), head, rows, tail, pin, bytes_left, is_slow: false })
+        Ok(Self {
+            shared: shared.clone(),
+            head,
+            rows,
+            tail,
+            pin,
+            bytes_left,
+            row_bytes_max: lengths.longest,
+            is_slow: false,
+        })
     }
 
     /// Bytes still to come.
     pub fn bytes_left(&self) -> u64 {
         self.bytes_left
+    }
+
+    /// The encoded length of the longest row, by which a piece may exceed the size that was asked for.
+    pub fn row_bytes_max(&self) -> u64 {
+        self.row_bytes_max
+    }
+
+    /// What the response takes of [`crate::Options::response_bytes_max`] while it lives.
+    pub fn reserved_bytes(&self) -> usize {
+        match &self.rows {
+            Rows::Sorted(sorted) => sorted.reserved_bytes(),
+            Rows::Index(_) | Rows::Unsorted(..) => 0,
+        }
     }
 
     /// The next piece, of about `bytes_max` bytes; `None` at the end. May wait for the history.

@@ -2,7 +2,7 @@
 
 use api::etcdserverpb::RangeRequest;
 
-use super::output::Output;
+use super::output::{Output, RowLengths};
 use super::sorted::Sorted;
 use super::walk::Walk;
 use super::{CHUNK_ROWS_MAX, Stop, View, is_custom};
@@ -53,7 +53,7 @@ impl Rows {
     }
 
     /// Encoded length of the remaining rows in the response. Call [`Self::prepare`] first.
-    pub fn encoded_len<V: View>(&self, view: &V) -> Result<u64, Stop> {
+    pub fn encoded_len<V: View>(&self, view: &V) -> Result<RowLengths, Stop> {
         match self {
             Self::Index(walk) | Self::Unsorted(walk, _) => walk.encoded_len(view),
             Self::Sorted(sorted) => Ok(sorted.encoded_len()),

@@ -5,7 +5,7 @@ use api::etcdserverpb::RangeRequest;
 use api::etcdserverpb::range_request::{SortOrder, SortTarget};
 
 use super::candidate::Candidate;
-use super::output::{Output, row_len};
+use super::output::{Output, RowLengths, row_len};
 use super::walk::CHUNK_KEYS_MAX;
 use super::{Stop, View};
 use crate::index::Bounds;
@@ -19,7 +19,7 @@ pub(super) struct Sorted {
     keys_only: bool,
     more: bool,
     /// Covers `rows`, which a slow client keeps alive.
-    _reservation: Reservation,
+    reservation: Reservation,
 }
 
 impl Sorted {
@@ -35,7 +35,7 @@ impl Sorted {
         let mut reservation = budget.reserve();
         reservation.grow(size_of_val(rows.as_slice()))?;
         let keys_only = request.keys_only;
-        Ok(Self { rows: rows.into_iter(), keys_only, more, _reservation: reservation })
+        Ok(Self { rows: rows.into_iter(), keys_only, more, reservation })
     }
 
     /// Appends references to all rows.
@@ -53,14 +53,19 @@ impl Sorted {
         self.more
     }
 
+    /// What the rows take of the budget for responses.
+    pub fn reserved_bytes(&self) -> usize {
+        self.reservation.counted_bytes()
+    }
+
     /// Rows still to come.
     pub fn rows_left(&self) -> u64 {
         self.rows.len() as u64
     }
 
     /// Encoded length of the remaining rows in the response. Call [`Self::shrink`] first.
-    pub fn encoded_len(&self) -> u64 {
-        self.rows.as_slice().iter().map(|row| row_len(row.size as usize)).sum()
+    pub fn encoded_len(&self) -> RowLengths {
+        self.rows.as_slice().iter().map(|row| row_len(row.size as usize)).collect()
     }
 
     /// Appends up to `rows_max` rows while `output` has capacity.

@@ -3,7 +3,7 @@
 use api::etcdserverpb::RangeRequest;
 
 use super::candidate::Candidate;
-use super::output::{Output, row_len};
+use super::output::{Output, RowLengths, row_len};
 use super::{CHUNK_ROWS_MAX, Stop, View};
 use crate::index::{At, Bounds, Entry};
 use crate::model::ids::Revision;
@@ -117,24 +117,24 @@ impl Walk {
 
     /// Encoded length of the remaining rows in the response. Visits every key once and, for `keys_only` at an old
     /// revision, also loads records.
-    pub fn encoded_len<V: View>(&self, view: &V) -> Result<u64, Stop> {
-        let (mut ahead, mut bytes) = (self.clone(), 0);
+    pub fn encoded_len<V: View>(&self, view: &V) -> Result<RowLengths, Stop> {
+        let (mut ahead, mut lengths) = (self.clone(), RowLengths::default());
         while ahead.rows_left > 0 {
             let mut unknown = Vec::new();
             view.with(|store| {
                 view.check()?;
                 ahead.advance(store, CHUNK_KEYS_MAX, |entry| {
                     let len = length(store, entry, self.main, self.keys_only, &mut unknown)?;
-                    bytes += len;
+                    lengths.add(len);
                     Some(Taken::Row)
                 });
                 Ok::<_, Stop>(())
             })?;
             for revision in unknown {
-                bytes += key_len(&view.load(revision)?);
+                lengths.add(key_len(&view.load(revision)?));
             }
         }
-        Ok(bytes)
+        Ok(lengths)
     }
 
     /// Visits the next keys until `rows_max` rows are taken. `visit` returns whether it took the row, or `None` if the

@@ -14,7 +14,7 @@ use prost::encoding::{WireType, encode_key, encode_varint};
 use super::rows::RowRef;
 use crate::model::history::{HistoryError, ReadError};
 use crate::model::record::{Record, RecordView};
-use crate::read::range::row_len;
+use crate::read::range::{RowLengths, row_len};
 use crate::state::budget::Reservation;
 use crate::state::pins::Pin;
 use crate::state::shared::SharedStore;
@@ -40,7 +40,7 @@ pub(super) struct DeferredRows {
     /// Ascending by operation.
     lists: Vec<OpRows>,
     pin: Pin,
-    _reservation: Reservation,
+    reservation: Reservation,
 }
 
 /// The rows of one operation.
@@ -53,7 +53,7 @@ pub(super) struct OpRows {
 
 impl DeferredRows {
     pub fn new(lists: Vec<OpRows>, pin: Pin, reservation: Reservation) -> Arc<Self> {
-        Arc::new(Self { lists, pin, _reservation: reservation })
+        Arc::new(Self { lists, pin, reservation })
     }
 
     fn load(&self, shared: &SharedStore, row: &RowRef) -> Result<Record, ReadError> {
@@ -73,13 +73,13 @@ impl DeferredRows {
         }
     }
 
-    fn encoded_len(&self, shared: &SharedStore, list: &OpRows) -> Result<u64, ReadError> {
+    fn encoded_len(&self, shared: &SharedStore, list: &OpRows) -> Result<RowLengths, ReadError> {
         let len = |row: &RowRef| match row {
             _ if list.keys_only => Ok(without_value(&self.load(shared, row)?).encoded_len()),
             RowRef::Cached(record) => Ok(record.as_bytes().len()),
             RowRef::Stored(_, bytes) => Ok(*bytes as usize),
         };
-        list.rows.iter().map(|row| len(row).map(row_len)).sum()
+        list.rows.iter().map(|row| len(row).map(row_len)).collect()
     }
 }
 
@@ -111,11 +111,12 @@ impl Deferred {
     pub fn into_pieces(self, shared: &Arc<SharedStore>) -> Result<ResponsePieces, ReadError> {
         let rows = self.rows?;
         let lengths = rows.lists.iter().map(|list| rows.encoded_len(shared, list));
-        let lengths: Vec<u64> = lengths.collect::<Result<_, _>>()?;
+        let lengths: Vec<RowLengths> = lengths.collect::<Result<_, _>>()?;
+        let row_bytes_max = lengths.iter().map(|list| list.longest).max().unwrap_or(0);
         let mut layout = Layout { lists: &rows.lists, lengths: &lengths, op: 0 };
         let mut parts = VecDeque::new();
         let bytes_left = layout.message(self.response, &mut parts);
-        Ok(ResponsePieces { shared: shared.clone(), rows, parts, bytes_left })
+        Ok(ResponsePieces { shared: shared.clone(), rows, parts, bytes_left, row_bytes_max })
     }
 }
 
@@ -147,7 +148,7 @@ enum Part {
 struct Layout<'a> {
     lists: &'a [OpRows],
     /// Encoded length of each list.
-    lengths: &'a [u64],
+    lengths: &'a [RowLengths],
     op: usize,
 }
 
@@ -170,7 +171,7 @@ impl Layout<'_> {
         parts.push_back(Part::Encoded(head));
         if let Ok(list) = self.lists.binary_search_by_key(&self.op, |list| list.op) {
             parts.push_back(Part::Rows { list, tag, next: 0 });
-            length += self.lengths[list];
+            length += self.lengths[list].total;
         }
         parts.push_back(Part::Encoded(tail));
         self.op += 1;
@@ -216,12 +217,23 @@ pub struct ResponsePieces {
     rows: Arc<DeferredRows>,
     parts: VecDeque<Part>,
     bytes_left: u64,
+    row_bytes_max: u64,
 }
 
 impl ResponsePieces {
     /// Bytes not yet returned by [`Self::next`].
     pub fn bytes_left(&self) -> u64 {
         self.bytes_left
+    }
+
+    /// The encoded length of the longest row, by which a piece may exceed the size that was asked for.
+    pub fn row_bytes_max(&self) -> u64 {
+        self.row_bytes_max
+    }
+
+    /// What the response takes of [`crate::Options::response_bytes_max`] while it lives.
+    pub fn reserved_bytes(&self) -> usize {
+        self.rows.reservation.counted_bytes()
     }
 
     /// The next piece, which exceeds `bytes_max` by one row at most; `None` at the end. May wait
