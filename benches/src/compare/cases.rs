@@ -263,11 +263,12 @@ pub const SPECS: [Spec; 25] = [
 const OTHERS: [&str; 6] = ["footprint", "million", "restart", "put-snapshot", "failover", "audit"];
 
 /// The cases that run only when they are named, because they need much time, much memory or disk space, or root.
-pub const ON_REQUEST: [&str; 11] = [
+pub const ON_REQUEST: [&str; 12] = [
     "large",
     "soak",
     "restart-cold",
     "partial-faults",
+    "presets",
     "greedy",
     "greedy-idle",
     "greedy-loaded",

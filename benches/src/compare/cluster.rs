@@ -7,14 +7,14 @@ use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use ::client::Credentials;
-use anyhow::{Context as _, Result, bail};
+use anyhow::{Context as _, Result, bail, ensure};
 
 use crate::compare::distance::Forwarder;
 use crate::compare::options::Bench;
 use crate::compare::processes::Processes;
 use crate::compare::security::{PREFIX, Security, USER};
 use crate::compare::server::Server;
-use crate::compare::{client, slow_disk};
+use crate::compare::{client, container, slow_disk};
 use crate::load::Workload;
 use crate::process::{self, Memory, Usage};
 
@@ -49,6 +49,8 @@ struct Member {
     directory: PathBuf,
     endpoint: String,
     peer_url: String,
+    /// With a limit, the member runs in a container, and `pid` is that of the Docker client.
+    memory_mib: Option<u64>,
     pid: Option<u32>,
 }
 
@@ -96,10 +98,10 @@ impl Cluster {
     /// # Errors
     /// As [`start`](Self::start), and when authentication cannot be enabled.
     pub fn start_for_load(bench: &Bench, server: &Server, members: usize) -> Result<Self> {
-        Self::start_for_load_with(bench, server, members, &[])
+        Self::start_for_load_with(bench, server, members, &[], None)
     }
 
-    /// As [`start_for_load`](Self::start_for_load), with additional flags for every member.
+    /// As [`start_for_load`](Self::start_for_load), with additional flags and a memory limit for every member.
     ///
     /// # Errors
     /// As [`start_for_load`](Self::start_for_load).
@@ -108,11 +110,16 @@ impl Cluster {
         server: &Server,
         members: usize,
         flags: &[&str],
+        memory_mib: Option<u64>,
     ) -> Result<Self> {
         let setup = if bench.options.plain { Setup::Plain } else { Setup::Production };
         let mut cluster = Self::new(bench, server, members, setup)?;
         for member in &mut cluster.members {
             member.arguments.extend(flags.iter().copied().map(str::to_owned));
+            member.memory_mib = memory_mib;
+        }
+        if memory_mib.is_some() {
+            container::prepare()?;
         }
         cluster.start_members()?;
         if let Some(security) = &cluster.security {
@@ -453,7 +460,14 @@ impl Member {
             ("--log-level", log_level.to_owned()),
         ];
         let arguments = arguments.into_iter().flat_map(|(flag, value)| [flag.to_owned(), value]);
-        Self { arguments: arguments.collect(), directory, endpoint, peer_url, pid: None }
+        Self {
+            arguments: arguments.collect(),
+            directory,
+            endpoint,
+            peer_url,
+            memory_mib: None,
+            pid: None,
+        }
     }
 
     fn add_audit_log(&mut self) {
@@ -465,19 +479,30 @@ impl Member {
         self.directory.with_extension("log")
     }
 
+    fn command(&self, program: &Path, sync_delay: Duration) -> Result<Command> {
+        if let Some(memory_mib) = self.memory_mib {
+            ensure!(sync_delay.is_zero(), "--fsync-ms does not apply to members in containers");
+            let directory = self.directory.parent().expect("the cluster's directory");
+            return container::command(program, directory, QUOTA.0, memory_mib);
+        }
+        let mut command = if sync_delay.is_zero() {
+            Command::new(program)
+        } else {
+            slow_disk::command(program, sync_delay)
+        };
+        command.stdin(Stdio::null());
+        Ok(command)
+    }
+
     fn spawn(&self, server: &Server, processes: &Processes, sync_delay: Duration) -> Result<u32> {
         let log = File::options().create(true).append(true).open(self.log())?;
-        let mut command = if sync_delay.is_zero() {
-            Command::new(&server.program)
-        } else {
-            slow_disk::command(&server.program, sync_delay)
-        };
+        let mut command = self.command(&server.program, sync_delay)?;
         command.args(&self.arguments);
         // etcd refuses a variable beside its flag.
         if !self.arguments.iter().any(|argument| argument == LARGE_QUOTA) {
             command.env(QUOTA.0, QUOTA.1);
         }
-        command.stdin(Stdio::null()).stdout(log.try_clone()?).stderr(log);
+        command.stdout(log.try_clone()?).stderr(log);
         if sync_delay.is_zero() {
             processes.spawn(&mut command)
         } else {

@@ -11,6 +11,7 @@ mod cases;
 mod chart;
 mod client;
 mod cluster;
+mod container;
 mod database_file;
 mod device;
 mod disk_alone;
@@ -54,7 +55,7 @@ use outcome::Outcome;
 /// # Errors
 /// When a server cannot be found or started, does not become healthy, or figures cannot be written.
 /// Also, after the results are printed, when Quorate has failed a check of `partial-faults` or `soak`, or has not
-/// finished a row of `greedy`.
+/// finished a row of `greedy`, or has failed one of `presets`.
 pub fn main() -> Result<()> {
     let options = Options::parse();
     options.check()?;
@@ -73,6 +74,7 @@ pub fn main() -> Result<()> {
         large::run(&bench, members, &mut outcome)?;
         large_member::run(&bench, members, &mut outcome)?;
         greedy::run(&bench, members, &mut outcome);
+        greedy::presets::run(&bench, members, &mut outcome);
         soak::run(&bench, members, &mut outcome)?;
         partial_faults::run(&bench, members, &mut outcome)?;
     }

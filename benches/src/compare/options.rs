@@ -10,6 +10,7 @@ use clap::Parser;
 use indicatif::{ProgressBar, ProgressStyle};
 use tempfile::TempDir;
 
+use crate::compare::greedy::presets::Preset;
 use crate::compare::processes::Processes;
 use crate::compare::server::{Server, ServerKind};
 use crate::compare::{cases, partial_faults};
@@ -68,7 +69,7 @@ pub struct Options {
     /// watch-lists, put-offered, put-4k, put-16k, put-64k, put-1m, list-4k, mixed-4k,
     /// objects-put, objects-list, objects-mixed, footprint, million, restart, put-snapshot, failover, audit.
     /// Groups: large-values (put-4k to mixed-4k), objects.
-    /// Only when named: large, soak, restart-cold, partial-faults, and the group greedy: greedy-idle, greedy-loaded,
+    /// Only when named: large, soak, restart-cold, partial-faults, presets, and the group greedy: greedy-idle, greedy-loaded,
     /// greedy-writers, greedy-large, greedy-lists, greedy-watches.
     #[arg(long, value_delimiter = ',')]
     pub cases: Vec<String>,
@@ -108,9 +109,12 @@ pub struct Options {
     /// Rows of the case `partial-faults` that run at the same time, each on clusters of its own.
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u8).range(1..=32))]
     pub fault_jobs: u8,
-    /// Seconds measured in each case of the group `greedy`, per server and repeat.
+    /// Seconds measured in each case of the group `greedy` and of `presets`, per server and repeat.
     #[arg(long, default_value_t = 10, value_parser = clap::value_parser!(u64).range(1..=3600))]
     pub greedy_seconds: u64,
+    /// The chart's presets for the case `presets`; default: all.
+    #[arg(long, value_delimiter = ',')]
+    pub presets: Vec<Preset>,
     /// Seconds over which idle CPU time is measured.
     #[arg(long, default_value_t = 10.0)]
     pub idle_seconds: f64,

@@ -2,6 +2,7 @@
 
 mod generator;
 mod modest;
+pub mod presets;
 mod relay;
 mod renewal;
 mod result;
@@ -24,7 +25,7 @@ pub fn run(bench: &Bench, members: usize, outcome: &mut Outcome) {
             for server in bench.servers.iter().cycle().skip(repeat).take(bench.servers.len()) {
                 let label = format!("{members} x {}: {}", server.kind.label(), row.name());
                 bench.say(label.as_str());
-                match trial::run(bench, server, members, row) {
+                match trial::run(bench, server, members, row, None) {
                     Ok(result) => {
                         bench.tell(&format!("{label}: {result}"));
                         results.entry(server.kind).or_default().push(result);

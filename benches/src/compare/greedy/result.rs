@@ -63,9 +63,9 @@ pub fn figures(
     let mut figures = Vec::from(MEASURES.map(|measure| figure(Better::Lower, measure)));
     let unit = match row {
         Row::Idle | Row::Loaded => return figures,
-        Row::Writers | Row::Large => "greedy puts/s",
+        Row::Writers | Row::Large | Row::Uploads => "greedy puts/s",
         Row::Lists => "greedy lists/s",
-        Row::Watches => "greedy events/s",
+        Row::Watches | Row::Crowd => "greedy events/s",
     };
     let throughput: Measure = (unit, median, |trial| trial.greedy.ops_per_s);
     let failures: Measure = ("greedy failures", sum, |trial| trial.greedy.errors_total() as f64);
@@ -74,7 +74,8 @@ pub fn figures(
 }
 
 impl TrialResult {
-    fn modest_failures(&self) -> u64 {
+    /// The modest client's failed puts and gets.
+    pub fn modest_failures(&self) -> u64 {
         self.puts.errors_total() + self.gets.errors_total()
     }
 }

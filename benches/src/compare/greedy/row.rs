@@ -25,11 +25,17 @@ pub enum Row {
     Large,
     Lists,
     Watches,
+    Crowd,
+    Uploads,
 }
 
 impl Row {
     const ALL: [Self; 6] =
         [Self::Idle, Self::Loaded, Self::Writers, Self::Large, Self::Lists, Self::Watches];
+
+    /// The rows of the case `presets`. The last two have a connection for each client, and run only there.
+    pub const LOADS: [Self; 6] =
+        [Self::Writers, Self::Large, Self::Lists, Self::Watches, Self::Crowd, Self::Uploads];
 
     /// The rows that `--cases` names.
     pub fn selected(options: &Options) -> impl Iterator<Item = Self> {
@@ -45,6 +51,8 @@ impl Row {
             Self::Large => "greedy-large",
             Self::Lists => "greedy-lists",
             Self::Watches => "greedy-watches",
+            Self::Crowd => "greedy-crowd",
+            Self::Uploads => "greedy-uploads",
         }
     }
 
@@ -78,6 +86,20 @@ impl Row {
                 let case = Case::Watch { watchers: 20_000, streams: 100 };
                 Some(Workload { case, clients: 10, ..on_keys(1000) })
             }
+            Self::Crowd => Some(Workload {
+                case: Case::Watch { watchers: 600, streams: 600 },
+                connections: 600,
+                clients: 1,
+                value_bytes: 1 << 20,
+                rate: Some(1),
+                ..on_keys(1)
+            }),
+            Self::Uploads => Some(Workload {
+                connections: 300,
+                clients: 300,
+                value_bytes: 1 << 20,
+                ..on_keys(300)
+            }),
         }
     }
 
@@ -85,16 +107,16 @@ impl Row {
     pub fn compaction_period(self) -> Option<Duration> {
         match self {
             Self::Writers => Some(Duration::from_secs(5)),
-            Self::Large => Some(Duration::from_secs(2)),
+            Self::Large | Self::Uploads => Some(Duration::from_secs(2)),
             // A compaction would cancel the watches that lag, and so end the load.
-            Self::Watches => None,
+            Self::Watches | Self::Crowd => None,
             Self::Idle | Self::Loaded | Self::Lists => None,
         }
     }
 
     /// Additional flags for etcd, which by default keeps 100,000 entries of any size in memory and in its WAL.
     pub fn etcd_flags(self) -> &'static [&'static str] {
-        if self == Self::Large { &["--snapshot-count=2000"] } else { &[] }
+        if matches!(self, Self::Large | Self::Uploads) { &["--snapshot-count=2000"] } else { &[] }
     }
 }
 
@@ -122,7 +144,7 @@ mod tests {
     #[test]
     fn every_row_builds_valid_workloads() {
         let endpoints = || vec!["127.0.0.1:1".to_owned()];
-        for row in Row::ALL {
+        for row in Row::ALL.into_iter().chain(Row::LOADS) {
             for workload in row.preload(endpoints()).into_iter().chain(row.workload(endpoints())) {
                 workload.check().unwrap();
             }

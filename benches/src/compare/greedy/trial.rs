@@ -24,13 +24,19 @@ use crate::load::{Report, Tally, Workload, requests};
 const AVAILABLE_KIB_MIN: u64 = 1 << 20;
 const MEMORY_POLL: Duration = Duration::from_millis(200);
 
-/// Starts a cluster, measures the row and removes the cluster.
+/// Starts a cluster, measures the row and removes the cluster. With `memory_mib`, each member has that memory limit.
 ///
 /// # Errors
 /// When the set-up fails, a member exits, or the machine runs out of memory.
-pub fn run(bench: &Bench, server: &Server, members: usize, row: Row) -> Result<TrialResult> {
+pub fn run(
+    bench: &Bench,
+    server: &Server,
+    members: usize,
+    row: Row,
+    memory_mib: Option<u64>,
+) -> Result<TrialResult> {
     let flags: &[&str] = if server.kind.is_etcd() { row.etcd_flags() } else { &[] };
-    let cluster = Cluster::start_for_load_with(bench, server, members, flags)?;
+    let cluster = Cluster::start_for_load_with(bench, server, members, flags, memory_mib)?;
     let endpoints = cluster.endpoints()?;
     let modest = cluster.log_in(MODEST_USER, &endpoints[0])?;
     let workload = row.workload(endpoints.clone());
