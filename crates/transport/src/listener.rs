@@ -13,7 +13,7 @@ use tokio::sync::{mpsc, watch};
 use tokio::time::Instant;
 
 use super::activity::{Activity, Call, CallBody};
-use super::admission::{Admission, ConnectionSlot};
+use super::admission::{Admission, CallTracker, ConnectionSlot};
 use super::backlog::readers;
 pub use super::bind::{bind, bind_one_family};
 use super::cadence::IS_BACK_TO_BACK;
@@ -195,9 +195,9 @@ impl<S: Service> Acceptor<S> {
     pub(super) async fn adopt(&self, mut opened: DetectedConnection, port: Port) {
         let mut admission = Admission::new(self.slots.clone(), port, None);
         let Some(slot) = admission.admit(opened.address).await else { return };
-        let evicted = slot.evicted();
+        let (evicted, calls) = (slot.evicted(), slot.call_tracker());
         opened.stream.hold(slot);
-        let serving = self.clone().serve(opened, port);
+        let serving = self.clone().serve(opened, port, calls);
         host::task::spawn(async move {
             tokio::select! {
                 biased;
@@ -220,14 +220,14 @@ impl<S: Service> Acceptor<S> {
             // A future is as large as its largest state, and most connections are idle, so steps that run at most once
             // are boxed.
             let opening = opening.wait_for(Box::pin(handshake.open(stream)));
-            let evicted = slot.evicted();
+            let (evicted, calls) = (slot.evicted(), slot.call_tracker());
             tokio::select! {
                 biased;
                 () = async {
                     // Failed client connections are counted in metrics, not logged.
                     if let Some(Some(mut opened)) = opening.await {
                         opened.stream.hold(slot);
-                        this.serve(opened, port).await;
+                        this.serve(opened, port, calls).await;
                     }
                 } => {}
                 () = evicted => {}
@@ -235,7 +235,7 @@ impl<S: Service> Acceptor<S> {
         });
     }
 
-    async fn serve(self, opened: DetectedConnection, port: Port) {
+    async fn serve(self, opened: DetectedConnection, port: Port, calls: CallTracker) {
         let DetectedConnection { protocol, mut stream, common_name, is_secure, address } = opened;
         let shedding =
             if port == Port::Metrics { shedding::never() } else { self.service.shedding() };
@@ -252,13 +252,19 @@ impl<S: Service> Acceptor<S> {
             Protocol::Http1 => {
                 // hyper reserves space for the handler's future for the life of the connection, which can be hours for
                 // a long poll. Boxing allocates that memory only while a request is being handled.
-                let handler = |request, activity| Box::pin(handler.clone().call(request, activity));
+                let handler = |request, activity| {
+                    calls.track(&activity);
+                    Box::pin(handler.clone().call(request, activity))
+                };
                 Box::pin(super::http1::serve(stream, rejections, handler, self.stop, steering))
                     .await;
             }
             Protocol::Http2 => {
                 let closing = Closing { stop: self.stop, steering };
-                let handler = |request, activity| handler.clone().call(request, activity);
+                let handler = |request, activity| {
+                    calls.track(&activity);
+                    handler.clone().call(request, activity)
+                };
                 Box::pin(http2::serve(
                     stream,
                     &self.settings,

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::poll_fn;
 use std::net::{IpAddr, SocketAddr};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::task::{Context, Poll};
 use std::time::Duration;
 
@@ -13,9 +13,14 @@ use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, oneshot};
 use tokio::time::Instant;
 
+use crate::activity::Activity;
+
 /// Connections of a loopback address, or of all Unix sockets, that do not count toward its share. They let an operator
 /// in even if every other address holds a single slot.
 const LOCAL_CONNECTIONS: isize = 8;
+
+/// How many of an address's newest connections are searched for one without an open call.
+const VICTIMS_SEARCHED_MAX: usize = 256;
 
 /// Shortest time between two warnings that the connection limit is reached.
 const WARNING_PAUSE: Duration = Duration::from_secs(60);
@@ -59,6 +64,18 @@ struct Eviction {
     is_evicted: AtomicBool,
     task: AtomicWaker,
     socket: AtomicWaker,
+    /// Set at the connection's first request.
+    activity: OnceLock<Arc<Activity>>,
+}
+
+/// Lets [`Holders`] see whether a connection has an open call.
+pub(crate) struct CallTracker(Arc<Eviction>);
+
+impl CallTracker {
+    /// Called with each request of the connection.
+    pub(crate) fn track(&self, activity: &Arc<Activity>) {
+        self.0.activity.get_or_init(|| activity.clone());
+    }
 }
 
 impl Holders {
@@ -126,15 +143,18 @@ impl Holders {
 }
 
 impl Table {
-    /// The newest connection of the address with the largest share, if that address would still have as much as
-    /// `newcomer` afterwards. So an evicted client that reconnects cannot evict its successor.
+    /// A connection of the address with the largest share, if that address would still have as much as `newcomer`
+    /// afterwards. So an evicted client that reconnects cannot evict its successor. The newest idle connection comes
+    /// first, because a client never learns the outcome of a write whose connection is closed.
     fn victim_for(&self, newcomer: Address) -> Option<(Address, u64)> {
         let &(largest_share, address) = self.by_share.last()?;
         if largest_share < self.share(newcomer) + 2 {
             return None;
         }
-        let (newest, _) = self.connections.range((address, 0)..=(address, u64::MAX)).next_back()?;
-        Some(*newest)
+        let newest_first = self.connections.range((address, 0)..=(address, u64::MAX)).rev();
+        let mut candidates = newest_first.take(VICTIMS_SEARCHED_MAX);
+        let idle = candidates.clone().find(|(_, connection)| !connection.has_calls());
+        idle.or_else(|| candidates.next()).map(|(key, _)| *key)
     }
 
     /// The connections of `address` that count when addresses are compared. Negative for a local address with few.
@@ -176,6 +196,10 @@ impl ConnectionSlot {
         poll_fn(move |context| eviction.poll(&eviction.task, context))
     }
 
+    pub(crate) fn call_tracker(&self) -> CallTracker {
+        CallTracker(self.eviction.clone())
+    }
+
     /// As [`Self::evicted`], for whoever polls the connection's socket.
     pub(crate) fn poll_evicted(&self, context: &Context<'_>) -> Poll<()> {
         self.eviction.poll(&self.eviction.socket, context)
@@ -197,6 +221,10 @@ impl Drop for ConnectionSlot {
 }
 
 impl Eviction {
+    fn has_calls(&self) -> bool {
+        self.activity.get().is_some_and(|activity| activity.has_calls())
+    }
+
     fn poll(&self, waker: &AtomicWaker, context: &Context<'_>) -> Poll<()> {
         waker.register(context.waker());
         if self.is_evicted.load(Ordering::Acquire) { Poll::Ready(()) } else { Poll::Pending }
@@ -249,6 +277,17 @@ mod tests {
         let table = holders.0.lock();
         assert!(table.connections.is_empty() && table.successors.is_empty());
         assert!(table.counts.is_empty() && table.by_share.is_empty());
+    }
+
+    #[test]
+    fn connection_with_an_open_call_is_evicted_last() {
+        let (holders, _, slots) = held_by(&["192.0.2.1"; 3]);
+        let activity = Arc::<Activity>::default();
+        slots[2].call_tracker().track(&activity);
+        let _call = crate::activity::Call::open(activity);
+        drop(holders.evict_for(client("192.0.2.3")).unwrap());
+        let evicted = slots.iter().map(|slot| slot.evicted().now_or_never().is_some());
+        assert_eq!(evicted.collect::<Vec<_>>(), [false, true, false]);
     }
 
     #[test]

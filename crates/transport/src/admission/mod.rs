@@ -20,6 +20,7 @@ use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::{Instant, timeout, timeout_at};
 
 use self::accept_queue::AcceptQueue;
+pub(crate) use self::holders::CallTracker;
 pub use self::holders::{ConnectionSlot, Holders};
 use crate::listener::Port;
 use crate::open_files::Slots;
@@ -28,6 +29,9 @@ use crate::socket::Socket;
 /// How often the accept queue is inspected while a connection waits. A connection is stuck if two inspections in a row
 /// find it, so a burst that passes quickly closes nothing. Twice this must be well below etcdctl's dial timeout of 2 s.
 const INSPECTION_INTERVAL: Duration = Duration::from_millis(400);
+
+/// A full queue is left alone while this share of it is admitted between two inspections: nobody then waits for over 4 s.
+const MOVING_SHARE: f64 = 0.1;
 
 /// How long a connection waits for the slot of an evicted one, which normally closes at once.
 const EVICTION_WAIT_MAX: Duration = Duration::from_secs(1);
@@ -105,10 +109,12 @@ impl Admission {
         holders.warn_of_limit();
         let waiting: BTreeSet<_> = queue.clients.into_iter().map(Some).chain([accepted]).collect();
         let mut stuck: BTreeSet<_> = waiting.intersection(&self.waiting).copied().collect();
+        let admitted = self.waiting.len() - stuck.len();
+        let is_moving = admitted as f64 >= MOVING_SHARE * self.waiting.len() as f64;
         self.waiting = waiting;
         let remaining = queue.length + 1;
         // The kernel drops further connection attempts, so any client may be among them.
-        if queue.is_full && !stuck.is_empty() {
+        if queue.is_full && !is_moving {
             self.flush = Flush { remaining, stuck: BTreeSet::new() };
             return;
         }
