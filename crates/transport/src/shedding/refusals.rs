@@ -83,7 +83,8 @@ impl CallSummary {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Recognition {
     New,
-    /// An identical call has been refused, and neither has a deadline that tells them apart.
+    /// An identical call has been refused, and neither has a deadline that tells them apart. Or the repetition has not
+    /// had to wait for this connection, so its client may have picked it among others.
     PossibleRepeat,
     Repeat,
 }
@@ -91,8 +92,8 @@ pub(super) enum Recognition {
 /// The recent refusals of all connections of a server.
 #[derive(Debug, Default)]
 pub(crate) struct Refusals {
-    /// By client and content, oldest first.
-    calls: HashMap<(ClientAddress, u64), VecDeque<CallSummary>>,
+    /// By client and content, oldest first, each with the time of its refusal.
+    calls: HashMap<(ClientAddress, u64), VecDeque<(CallSummary, Instant)>>,
     /// The time of each refusal in `calls` and its key, oldest first.
     order: VecDeque<(Instant, (ClientAddress, u64))>,
     /// The clients that are about to reconnect after a refusal, once for each connection, oldest first.
@@ -111,7 +112,7 @@ impl Refusals {
         if identical.len() >= IDENTICAL_MAX {
             return false;
         }
-        identical.push_back(call);
+        identical.push_back((call, Instant::now()));
         self.order.push_back((Instant::now(), key));
         true
     }
@@ -125,7 +126,15 @@ impl Refusals {
     ) -> Recognition {
         self.forget_old();
         let identical = self.calls.get(&(client, call.content_hash)).into_iter().flatten();
-        identical.map(|refused| call.compare(refused, ready_at)).max().unwrap_or(Recognition::New)
+        let recognize = |(refused, refused_at): &(CallSummary, Instant)| {
+            let recognition = call.compare(refused, ready_at);
+            // A call that has waited for a leader is refused long after its arrival.
+            if *refused_at + REPEAT_GAP_MIN > ready_at {
+                return recognition.min(Recognition::PossibleRepeat);
+            }
+            recognition
+        };
+        identical.map(recognize).max().unwrap_or(Recognition::New)
     }
 
     /// Notes that the client's next connection may carry repetitions.
@@ -212,6 +221,18 @@ mod tests {
         assert_eq!(recognize(ready_at), PossibleRepeat);
         advance(REMEMBERED_FOR).await;
         assert_eq!(recognize(Instant::now()), New);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_repetition_on_a_connection_that_was_already_ready_may_have_other_servers() {
+        let (mut refusals, call) = (Refusals::default(), put(b"a", Some(5000)));
+        advance(Duration::from_secs(4)).await;
+        let ready_at = Instant::now();
+        refusals.remember(CLIENT, call);
+        advance(2 * REPEAT_GAP_MIN).await;
+        let repetition = put(b"a", Some(900));
+        assert_eq!(refusals.recognize(CLIENT, &repetition, ready_at), PossibleRepeat);
+        assert_eq!(refusals.recognize(CLIENT, &repetition, Instant::now()), Repeat);
     }
 
     #[tokio::test(start_paused = true)]
