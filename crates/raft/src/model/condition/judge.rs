@@ -370,7 +370,11 @@ impl Judge {
             Others::CannotServe => false,
             // The whole network may be down for a moment. After that, only the clients can find out who serves.
             Others::MayServe => {
-                condition.is_lagging || self.leaderless_for >= self.limits.cut_off_after
+                // When the network returns, raft's messages may arrive before the first echo response.
+                let has_just_found_leader = sample.leader.is_some()
+                    && !self.knows_leader.has_lasted(now, self.limits.steady_after);
+                let is_cut_off = self.leaderless_for >= self.limits.cut_off_after;
+                condition.is_lagging || is_cut_off && !has_just_found_leader
             }
             Others::Serve if may_be_the_links_fault(condition) => {
                 self.is_own_link_at_fault(now, sample)
@@ -384,7 +388,8 @@ impl Judge {
     fn is_own_link_at_fault(&self, now: Instant, sample: &Sample) -> bool {
         // A release that reports no condition gets the benefit of the doubt.
         let is_steady = |peer: &Peer| {
-            peer.state == PeerState::Responds
+            let has_reported = peer.report.is_some_and(|report| report.condition.is_some());
+            peer.state == PeerState::Responds && !has_reported
                 || self.peers[&peer.id].serves.has_lasted(now, self.limits.steady_after)
         };
         let mut followers = sample.peers.iter().filter(|peer| Some(peer.id) != self.last_leader);

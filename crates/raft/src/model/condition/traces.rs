@@ -138,6 +138,7 @@ impl World {
             let state = match recent {
                 Some(report) => report.condition.map_or(PeerState::Responds, PeerState::Reports),
                 None if self.behaviours[at] == "down" => PeerState::Down,
+                None if self.behaviours[at] == "reconnected" => PeerState::Responds,
                 None => PeerState::Silent,
             };
             self.sample.peers[at] = Peer { report, state, ..self.sample.peers[at] };
@@ -165,7 +166,7 @@ impl World {
             "lagging" => (Some(Condition { is_lagging: true, ..unready }), Some(LogSpeed::Fast)),
             "0.5" => (Some(serving), None),
             "0.4" => (None, None),
-            "silent" | "down" => return None,
+            "silent" | "down" | "reconnected" => return None,
             other => panic!("unknown behaviour: {other}"),
         };
         Some(Report { received: self.now, applied: sample.committed, condition, log_speed })
