@@ -1,11 +1,13 @@
 //! Judges the cluster from the members' own status.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use agent::member::lifecycle::State;
 use raft::VotingStatus;
 
 use crate::cluster::Cluster;
+use crate::machine::clock;
 use crate::machine::network::MachineId;
 use crate::server::{Role, Server};
 
@@ -75,6 +77,23 @@ pub fn serves(server: &Server) -> bool {
 /// Whether the server runs a member that sends its clients to the others.
 pub fn sheds(server: &Server) -> bool {
     server.with_member(|it| it.node.is_shedding()) == Some(true)
+}
+
+/// When the members have begun to shed their clients.
+#[derive(Default)]
+pub struct SheddingStarts(BTreeMap<MachineId, Duration>);
+
+impl SheddingStarts {
+    pub fn observe(&mut self, cluster: &Cluster) {
+        for server in cluster.servers.iter().filter(|server| sheds(server)) {
+            self.0.entry(server.hardware.id).or_insert_with(clock::now);
+        }
+    }
+
+    /// When `server` was first seen to shed.
+    pub fn first(&self, server: MachineId) -> Option<Duration> {
+        self.0.get(&server).copied()
+    }
 }
 
 pub fn has_serving_leader(cluster: &Cluster) -> bool {

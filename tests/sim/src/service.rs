@@ -10,6 +10,7 @@ use serde::Deserialize;
 use crate::clients::{FailedWrite, Responses, WRITE_TIMEOUT};
 use crate::faults::Fault;
 use crate::faults::lasting::LastingFault;
+use crate::health::SheddingStarts;
 use crate::machine::clock::TICK;
 use crate::machine::disk::Disks;
 use crate::machine::network::MachineId;
@@ -30,6 +31,9 @@ pub const BLACK_HOLE_RULE: &str = "leader-behind-black-hole";
 
 /// How long after the start of a fault a write may fail, and a health check may be wrong.
 pub const DETECTION_MAX: Duration = Duration::from_secs(10);
+
+/// A member that hears no peer must outwait a short outage of the whole network before it sheds.
+const SICK_SHEDS_WITHIN: Duration = Duration::from_millis(6500);
 
 /// How often a member may begin to shed its clients during one fault. A doubtful member may recover and relapse.
 const SHEDS_MAX: u64 = 1;
@@ -136,11 +140,16 @@ pub fn check_balanced_writes(
     voters: usize,
     fault_began_at: Duration,
     failures: &[FailedWrite],
+    shedding_starts: &SheddingStarts,
 ) -> Result<(), String> {
     trace::count(format!("rule {BALANCING_RULE}"));
     for write in failures.iter().filter(|write| write.failed_at > fault_began_at + DETECTION_MAX) {
         if was_refused_by_two_sick_members(lasting, write) {
             trace::count("client put that two sick members have refused");
+            continue;
+        }
+        if was_sent_before_shedding(lasting, fault_began_at, write, shedding_starts) {
+            trace::count("client put that was in flight when its member began to shed");
             continue;
         }
         if was_delayed_by_auth_changes(lasting, voters, write) {
@@ -157,6 +166,22 @@ fn was_refused_by_two_sick_members(lasting: &LastingFault, write: &FailedWrite) 
     let [first, second] = write.servers[..] else { return false };
     let are_sick = lasting.sick.contains(&first) && lasting.sick.contains(&second);
     write.was_refused && first != second && are_sick
+}
+
+/// A member that begins to shed in time cannot save the writes that it has already taken. A doubtful member may work at
+/// first, and one behind a black hole may have to give up its leadership first.
+fn was_sent_before_shedding(
+    lasting: &LastingFault,
+    fault_began_at: Duration,
+    write: &FailedWrite,
+    shedding_starts: &SheddingStarts,
+) -> bool {
+    let Some(&server) = write.servers.first() else { return false };
+    let Some(shed_at) = shedding_starts.first(server) else { return false };
+    let is_black_hole = matches!(lasting.fault, Fault::MtuBlackHole(_));
+    let limit = if is_black_hole { DETECTION_MAX } else { SICK_SHEDS_WITHIN };
+    let is_in_time = lasting.doubtful.contains(&server) || shed_at <= fault_began_at + limit;
+    is_in_time && (write.began_at..=write.failed_at).contains(&shed_at)
 }
 
 /// A known limit: each change of users or roles makes the member propose a write in flight again. If every commit waits

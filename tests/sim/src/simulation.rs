@@ -55,6 +55,8 @@ pub struct Simulation {
     state: StateChecker,
     progress: Progress,
     restrictions: Restrictions,
+    /// Since the start of the latest lasting fault.
+    shedding_starts: health::SheddingStarts,
     active: Vec<ActiveFault>,
     /// When a fault other than a lying disk last began or ended.
     disturbed_at: Duration,
@@ -88,6 +90,7 @@ impl Simulation {
             state: StateChecker::default(),
             progress: Progress::default(),
             restrictions: Restrictions::default(),
+            shedding_starts: health::SheddingStarts::default(),
             active: Vec::new(),
             disturbed_at: Duration::ZERO,
             faulty_at: Duration::ZERO,
@@ -277,6 +280,7 @@ impl Simulation {
         if !self.damage.may_have_forked() {
             self.require(verdict);
         }
+        self.shedding_starts.observe(&self.cluster);
         self.settle_excuse();
         self.back_up();
         self.check_availability();

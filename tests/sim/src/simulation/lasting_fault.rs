@@ -14,6 +14,7 @@ use crate::clients::{Endpoint, GoClients};
 use crate::faults::Fault;
 use crate::faults::lasting::LastingFault;
 use crate::faults::recurring::RecurringFault;
+use crate::health::SheddingStarts;
 use crate::machine::clock;
 use crate::machine::network::{MachineId, SMALL_PACKET_BYTES_MAX};
 use crate::service::{self, DETECTION_MAX, Observation, Verdict, single_endpoint};
@@ -90,6 +91,7 @@ impl Simulation {
         let mut clients = self.start_go_clients(&endpoints, &lasting.fault)?;
         let (began_at, sheds_before) = (clock::now(), self.times_shed(&members)?);
         let first_leader = self.cluster.leader().ok_or("a healthy cluster has no leader")?;
+        self.shedding_starts = SheddingStarts::default();
         self.inject(lasting.fault.clone(), Duration::MAX);
         self.clients.write_and_read(&members);
         if matches!(lasting.fault, Fault::ForgetfulFirewall(_)) {
@@ -118,8 +120,8 @@ impl Simulation {
         }
         single_endpoint::check(lasting, began_at, first_leader, &clients.single)?;
         if has_quorum {
-            let failures = clients.balanced.failed_writes();
-            service::check_balanced_writes(lasting, members.len(), began_at, &failures)?;
+            let (failures, starts) = (clients.balanced.failed_writes(), &self.shedding_starts);
+            service::check_balanced_writes(lasting, members.len(), began_at, &failures, starts)?;
             service::check_leader_changes(lasting, term, self.leader_term())?;
         }
         self.check_voters(&members)?;
