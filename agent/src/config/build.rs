@@ -63,6 +63,7 @@ pub(super) fn build(
         "existing" => ClusterState::Existing,
         _ => ClusterState::New,
     };
+    let auto_compaction = auto_compaction(&get)?;
     Ok(Config {
         data_dir,
         certificates,
@@ -98,12 +99,8 @@ pub(super) fn build(
             timeout: get.duration_or_never("grpc-keepalive-timeout")?,
         },
         web: web(&get)?,
-        auto_compaction: auto_compaction(&get)?,
-        quota_compaction: match get.text("quota-compaction")?.as_str() {
-            "on" => QuotaCompactionMode::On,
-            "off" => QuotaCompactionMode::Off,
-            _ => QuotaCompactionMode::Auto,
-        },
+        auto_compaction,
+        quota_compaction: quota_compaction(&get, auto_compaction)?,
         checks: checks(&get)?,
         downgrade_check: get.positive_duration("downgrade-check-time")?,
         tuning: tuning(&get, read_file)?,
@@ -352,6 +349,20 @@ fn checks(get: &FlagReader<'_>) -> Result<Checks, ConfigError> {
         initial: get.bool("experimental-initial-corrupt-check")?,
         periodic: get.duration_or_never("corrupt-check-time")?,
         at_compactions: is_on.then_some(every),
+    })
+}
+
+/// A retention that is set to 0 asks for all history, so the default leaves that history alone.
+fn quota_compaction(
+    get: &FlagReader<'_>,
+    retention: AutoCompaction,
+) -> Result<QuotaCompactionMode, ConfigError> {
+    let is_set = get.settings.text("auto-compaction-retention").is_some_and(|it| !it.is_empty());
+    Ok(match get.text("quota-compaction")?.as_str() {
+        "on" => QuotaCompactionMode::On,
+        "off" => QuotaCompactionMode::Off,
+        _ if is_set && retention == AutoCompaction::Off => QuotaCompactionMode::Off,
+        _ => QuotaCompactionMode::Auto,
     })
 }
 

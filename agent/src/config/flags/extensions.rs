@@ -65,7 +65,7 @@ pub(super) const FLAGS: &[Flag] = &[
          recover from the best surviving copy (auto), which may lose writes."),
     Flag::new("quota-compaction", Kind::Choice(&["auto", "on", "off"]), "auto", Works,
         "Compact the oldest history when 75% of the quota is in use, even within --auto-compaction-retention. \
-         auto means on in self-healing mode or with join seeds, and otherwise off."),
+         auto means on in self-healing mode or with join seeds, unless the retention is set to 0."),
     Flag::new("restore-from", Kind::Text, "", Works,
         "Backup store of this cluster. If it contains a backup, quorate boot does not bootstrap an empty \
          cluster, and --quorum-loss-policy auto restores the newest backup."),

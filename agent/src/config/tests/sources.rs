@@ -154,4 +154,7 @@ fn quota_compaction_is_on_by_default_only_with_self_healing_or_seeds() {
     assert!(is_on(&["--self-healing"]));
     assert!(is_on(&["--join-seeds=http://127.0.0.1:1"]));
     assert!(!is_on(&["--self-healing", "--quota-compaction=off"]));
+    assert!(is_on(&["--self-healing", "--auto-compaction-retention=1h"]));
+    assert!(!is_on(&["--self-healing", "--auto-compaction-retention=0"]));
+    assert!(is_on(&["--quota-compaction=on", "--auto-compaction-retention=0"]));
 }

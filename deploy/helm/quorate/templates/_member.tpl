@@ -74,6 +74,11 @@
 {{- with .Values.autoCompactionRetention }}
 {{- /* Helm reads numbers as floats, and would print a million as 1e+06. */}}
 - {name: ETCD_AUTO_COMPACTION_RETENTION, value: {{ kindIs "string" . | ternary . (int64 .) | quote }}}
+{{- else }}
+{{- /* Unlike no retention, 0 turns quota compaction off. */}}
+{{- if eq (toString .Values.autoCompactionRetention) "0" }}
+- {name: ETCD_AUTO_COMPACTION_RETENTION, value: "0"}
+{{- end }}
 {{- end }}
 {{- include "quorate.authEnv" . }}
 {{- include "quorate.tlsEnv" . }}
