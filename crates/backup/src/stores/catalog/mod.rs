@@ -177,6 +177,11 @@ impl Catalog {
         if kept_fulls.len() < keep {
             return Vec::new();
         }
+        self.all_except(line, kept_fulls)
+    }
+
+    /// The backups to delete so that a timeline keeps the chains of `kept_fulls`, as in [`Self::expired`].
+    pub fn all_except<'a>(&'a self, line: Timeline, mut kept_fulls: Vec<&'a Entry>) -> Vec<Entry> {
         // A concurrent writer may have added the newest backup to an older chain.
         kept_fulls.extend(self.root_of_newest(line));
 

@@ -30,8 +30,8 @@ pub async fn apply(store: &Store, line: Timeline, keep: usize) -> Result<(), Err
     remove(store, &expired).await
 }
 
-/// Deletes as few of a timeline's oldest chains as free `wanted_bytes`, but never its newest chain. All safeguards of
-/// [`apply`] hold. Returns the size of the deleted backups.
+/// Deletes as few of a timeline's chains as free `wanted_bytes`, but never its newest chain: first those that a compaction
+/// has forced, then the oldest. All safeguards of [`apply`] hold. Returns the size of the deleted backups.
 pub(super) async fn shorten(
     store: &Store,
     catalog: &Catalog,
@@ -39,12 +39,18 @@ pub(super) async fn shorten(
     wanted_bytes: u64,
 ) -> Result<u64, Error> {
     let (mut expired, mut expired_bytes) = (Vec::new(), 0_u64);
-    for keep in (1..catalog.chain_count(line)).rev() {
+    let mut fulls: Vec<&Entry> = catalog.fulls(line).collect();
+    let Some(newest) = fulls.pop() else { return Ok(0) };
+    let unscheduled = unscheduled_fulls(store, catalog, line, 1).await?;
+    // Stable, so each group stays oldest first.
+    fulls.sort_by_key(|full| !unscheduled.contains(&full.id));
+    fulls.push(newest);
+    for first_kept in 1..fulls.len() {
         if expired_bytes >= wanted_bytes {
             break;
         }
-        let oldest = catalog.expired(line, keep, &HashSet::new());
-        expired = deletable(store, catalog, line, oldest).await?;
+        let others = catalog.all_except(line, fulls[first_kept..].to_vec());
+        expired = deletable(store, catalog, line, others).await?;
         expired_bytes = expired.iter().map(|entry| entry.bytes).sum();
     }
     if expired.is_empty() {
@@ -184,14 +190,20 @@ pub(crate) mod tests {
         index: u64,
         withheld: bool,
     ) -> Entry {
+        let v2 = Some(V2Mark { index, time_ns: 0, withheld });
+        put_with(store, sequence, parent, Manifest { v2, ..Manifest::default() }).await
+    }
+
+    async fn put_with(
+        store: &Store,
+        sequence: u64,
+        parent: Option<u64>,
+        manifest: Manifest,
+    ) -> Entry {
         let data = tempfile::NamedTempFile::new().unwrap();
         std::fs::write(data.path(), "data").unwrap();
-        let manifest = Manifest {
-            format: FORMAT,
-            sha256: manifest::hex(Sha256::new().chain_update("data")),
-            v2: Some(V2Mark { index, time_ns: 0, withheld }),
-            ..Manifest::default()
-        };
+        let sha256 = manifest::hex(Sha256::new().chain_update("data"));
+        let manifest = Manifest { format: FORMAT, sha256, ..manifest };
         let (line, time_ms, encoding) = (LINE, 1_700_000_000_000, manifest.encoding);
         let mut entry =
             Entry { line, revision: 1, sequence, time_ms, bytes: 4, parent, id: 0, encoding };
@@ -214,6 +226,18 @@ pub(crate) mod tests {
         let whole = put(&store, 6, None, 9, false).await;
         apply(&store, LINE, 1).await.unwrap();
         assert_eq!(store.catalog().await.unwrap().entries, [whole]);
+    }
+
+    #[tokio::test]
+    async fn shortening_takes_unscheduled_chains_before_regular_ones() {
+        let place = tempfile::tempdir().unwrap();
+        let store = Store::local(place.path()).unwrap();
+        let forced = || Manifest { regular_full_ms: Some(1), ..Manifest::default() };
+        let regular = put(&store, 1, None, 0, false).await;
+        put_with(&store, 2, None, forced()).await;
+        let newest = put_with(&store, 3, None, forced()).await;
+        shorten(&store, &store.catalog().await.unwrap(), LINE, 1).await.unwrap();
+        assert_eq!(store.catalog().await.unwrap().entries, [regular, newest]);
     }
 
     #[tokio::test]
