@@ -13,8 +13,8 @@ use hyper::body::Incoming;
 
 use crate::member::auth::{Access, Credentials};
 use crate::member::caller_limits::{self, PacedBody};
-use crate::member::fairness::CallerId;
-use crate::member::request::{RequestContext, RequestResult, StreamContext};
+use crate::member::fairness::{CallerId, Turn};
+use crate::member::request::{Api, ClientIdentity, RequestContext, RequestResult, StreamContext};
 use crate::member::{Member, admission, auth as permissions, readiness};
 use crate::metrics::request_stages::{self, Stage};
 use crate::routes::counted_stream::CountedStream;
@@ -68,12 +68,30 @@ async fn serve_unless_refused(
         let serve = stream(member, method, caller, RequestBody::Network(body));
         return shedding::steer(member, method, caller, &[], serve).await;
     }
-    let read = read_message::read(&mut body, member.limits.message_bytes_max()).await;
+    let client = ClientIdentity::of(Api::Grpc, caller.connection, caller.headers);
+    let (read, _turn) = match receive(member, method, &client, &mut body).await {
+        Ok((message, turn)) => (Ok(message), turn),
+        Err(failure) => (Err(failure), None),
+    };
     let serve = unary(member, method, caller, UnaryRequest::Read(read.clone()));
     match read {
         Ok(message) => shedding::steer(member, method, caller, &message, serve).await,
         Err(_) => serve.await,
     }
+}
+
+/// Reads the message of a unary call once there is memory for it. The caller keeps the turn until it has the response.
+async fn receive(
+    member: &Member,
+    method: Method,
+    client: &ClientIdentity,
+    body: &mut Incoming,
+) -> Result<(Bytes, Option<Turn>), Failure> {
+    let beginning = read_message::begin(body, member.limits.message_bytes_max()).await?;
+    let turn = member.fairness.request_turn(client, beginning.message_bytes()).await?;
+    let message = beginning.finish(body).await?;
+    // A call that waits for another client could keep its turn for ever.
+    Ok((message, if method.waits_for_others() { None } else { turn }))
 }
 
 async fn unary(
@@ -124,18 +142,10 @@ async fn answer(
     context: &mut RequestContext<'_>,
     request: &mut UnaryRequest,
 ) -> Result<Reply, Failure> {
-    let (raw, mut turn) = match request {
-        UnaryRequest::Unread(body) => {
-            let beginning = read_message::begin(body, member.limits.message_bytes_max()).await?;
-            let bytes = beginning.message_bytes();
-            let turn = member.fairness.request_turn(&context.client, bytes).await?;
-            (beginning.finish(body).await?, turn)
-        }
+    let (raw, _turn) = match request {
+        UnaryRequest::Unread(body) => receive(member, method, &context.client, body).await?,
         UnaryRequest::Read(read) => (read.clone()?, None),
     };
-    if method.waits_for_others() {
-        drop(turn.take());
-    }
     request_stages::passed(Stage::Message);
     let access = admit(member, method, caller, context, &raw).await?;
     match method {
