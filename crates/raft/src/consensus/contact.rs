@@ -92,7 +92,9 @@ async fn monitor_peer(shared: Arc<Shared>, id: u64) -> u64 {
             }
             None => {}
         }
-        tokio::time::sleep(pause).await;
+        // An attempt that has timed out was pause enough, and the network may be back by now.
+        let paused_from = if answers { Instant::now() } else { asked_at };
+        tokio::time::sleep_until(paused_from + pause).await;
     }
     shared.peer_progress.forget(id);
     shared.service.peers.forget(id);

@@ -80,9 +80,9 @@ impl Thresholds {
             silent_after: 2 * election_timeout,
             // Counted from the leader's silence. Longer than an election.
             leaderless_after: 2 * unit,
-            // Also counted from the leader's silence. Outlasts a network outage of 5 s, and ends before the first
-            // client that found no leader gives up.
-            cut_off_after: unit.mul_f64(5.75) - 2 * election_timeout,
+            // Also counted from the leader's silence. Outlasts a network outage of 4 s and the reconnection after it,
+            // and ends before the first client that found no leader gives up.
+            cut_off_after: 6 * unit - 2 * election_timeout,
             // Less than the 5 s after which many clients give up.
             lagging_after: 4 * SECOND,
             // How long a leader's entry may wait.
