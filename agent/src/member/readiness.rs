@@ -9,7 +9,7 @@ use bytes::Bytes;
 use prost::Message;
 use raft::{Condition, VotingStatus};
 
-use super::Member;
+use super::{Member, quorum_space};
 
 /// How an encoded `RangeRequest` for the key that `etcdctl endpoint health` reads begins.
 const HEALTH_KEY_FIELD: &[u8] = b"\x0a\x06health";
@@ -19,6 +19,8 @@ const HEALTH_KEY_FIELD: &[u8] = b"\x0a\x06health";
 pub enum NotReady {
     /// The raft log or the database cannot grow.
     DiskFull,
+    /// Every quorum needs another voter whose disk is full.
+    QuorumDiskFull,
     /// The raft log's disk completes no writes.
     LogStalled,
     /// The database's disk completes no writes.
@@ -35,6 +37,7 @@ impl fmt::Display for NotReady {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::DiskFull => f.write_str("the disk is full"),
+            Self::QuorumDiskFull => f.write_str("the quorum needs a voter whose disk is full"),
             Self::LogStalled => f.write_str("the disk of the raft log is stalled"),
             Self::DatabaseStalled => f.write_str("the disk of the database is stalled"),
             Self::Lagging => f.write_str("this member lags behind the others"),
@@ -51,17 +54,29 @@ impl fmt::Display for NotReady {
 /// The first reason found.
 pub async fn check(member: &Member) -> Result<(), NotReady> {
     let outcome = check_apart_from_disk_space(member).await;
+    check_disk_space(member)?;
+    outcome
+}
+
+/// Checks that this member and a quorum have the disk space for a write.
+///
+/// # Errors
+/// [`NotReady::DiskFull`] or [`NotReady::QuorumDiskFull`].
+pub fn check_disk_space(member: &Member) -> Result<(), NotReady> {
     if !member.disk_has_space() {
         return Err(NotReady::DiskFull);
     }
-    outcome
+    if !quorum_space::is_available(member) {
+        return Err(NotReady::QuorumDiskFull);
+    }
+    Ok(())
 }
 
 /// As [`check`], but a member with a full disk passes while it serves reads and deletions, which it does if no other
 /// member can do better.
 ///
 /// # Errors
-/// As [`check`], except [`NotReady::DiskFull`].
+/// As [`check`], except those of [`check_disk_space`].
 pub async fn check_apart_from_disk_space(member: &Member) -> Result<(), NotReady> {
     check_condition(member, member.node.condition())?;
     // The rest of a full disk is kept for deletions.
@@ -132,7 +147,7 @@ pub async fn admit_health_check(member: &Member) -> Result<(), Error> {
     }
     match check(member).await {
         Ok(()) => Ok(()),
-        Err(NotReady::DiskFull) => Err(Error::NoSpace),
+        Err(NotReady::DiskFull | NotReady::QuorumDiskFull) => Err(Error::NoSpace),
         Err(NotReady::NoCommit(error)) => Err(error),
         Err(reason) => Err(Error::Unavailable(reason.to_string())),
     }

@@ -211,7 +211,9 @@ async fn check_commit(member: &Member) -> CommitCheck {
         Err(NotReady::NoCommit(_) | NotReady::LogStalled | NotReady::DatabaseStalled) => {
             return CommitCheck::Failed;
         }
-        Err(NotReady::DiskFull | NotReady::Lagging | NotReady::Shedding) => {
+        Err(
+            NotReady::DiskFull | NotReady::QuorumDiskFull | NotReady::Lagging | NotReady::Shedding,
+        ) => {
             return CommitCheck::Skipped;
         }
     }

@@ -88,10 +88,10 @@ impl Check {
             Self::Writable => readiness::check_apart_from_disk_space(member)
                 .await
                 .map_err(CheckError::NotWritable),
-            Self::DiskSpace if !member.disk_has_space() => Err(CheckError::DiskFull),
+            Self::DiskSpace => readiness::check_disk_space(member).map_err(CheckError::NotWritable),
             Self::Authentication => Err(CheckError::AuthenticationPending),
             Self::ClientPorts => Err(CheckError::PortsClosed),
-            Self::DataCorruption | Self::NonLearner | Self::DiskSpace => Ok(()),
+            Self::DataCorruption | Self::NonLearner => Ok(()),
             Self::SerializableRead => read(member, true).await.map_err(CheckError::Read),
             Self::LinearizableRead => read(member, false).await.map_err(CheckError::Read),
         }
@@ -107,8 +107,6 @@ enum CheckError {
     Learner,
     #[error("{0}")]
     NotWritable(readiness::NotReady),
-    #[error("the disk is full")]
-    DiskFull,
     #[error("authentication is not enabled yet")]
     AuthenticationPending,
     #[error("not open yet")]

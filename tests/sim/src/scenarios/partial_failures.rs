@@ -19,6 +19,9 @@ pub const ALL: &[Scenario] = &[
     ("log_disk_of_a_follower_hangs", || disable(Fault::HungDisk, Disks::Log, follower)),
     ("database_disk_of_the_leader_hangs", || disable(Fault::HungDisk, Disks::Database, leader)),
     ("disk_of_a_follower_is_full", || disable(Fault::FullDisk, Disks::Both, follower)),
+    ("disks_of_both_followers_are_full", || {
+        disable(Fault::FullDisk, Disks::Database, Script::followers)
+    }),
     ("disk_of_a_leader_fills_after_a_scale_out", disk_of_a_leader_fills_after_a_scale_out),
     ("fsyncs_of_a_follower_take_seconds", fsyncs_of_a_follower_take_seconds),
     ("fsyncs_of_a_follower_outlast_its_clients", fsyncs_of_a_follower_outlast_its_clients),
