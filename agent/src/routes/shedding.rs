@@ -41,7 +41,7 @@ pub async fn steer(
     serve: impl Future<Output = Response<Answer>>,
 ) -> Response<Answer> {
     let call = CallSummary::of(method, caller.headers, message);
-    if !keeps_stream(member, method, caller.headers)
+    if !is_exempt(member, method, caller.headers)
         && caller.connection.steering.refuses(call, caller.headers).await
     {
         return refusal();
@@ -93,15 +93,17 @@ pub fn refuse_http(
     }
 }
 
-/// Whether a client with its own failover keeps a stream here although it has another endpoint. Not every caller in
-/// `quoratectl` reopens a stream that is refused.
-fn keeps_stream(member: &Member, method: Method, headers: &HeaderMap) -> bool {
-    let is_served = match method {
-        Method::Snapshot => true,
-        Method::Watch => member.node.shedding_now() != Shedding::AllCalls,
+/// Whether a call is served whichever other endpoints its client has.
+fn is_exempt(member: &Member, method: Method, headers: &HeaderMap) -> bool {
+    // Not every caller in `quoratectl` reopens a stream that is refused.
+    let is_own_client = declared_alternative(headers).is_some();
+    match method {
+        // A probe asks this very member, and has little time.
+        Method::HealthCheck | Method::Status => true,
+        Method::Snapshot => is_own_client,
+        Method::Watch => is_own_client && member.node.shedding_now() != Shedding::AllCalls,
         _ => false,
-    };
-    is_served && declared_alternative(headers).is_some()
+    }
 }
 
 /// How long a call waits for a leader before it may be refused. `None` if the call has too little time for that, as the

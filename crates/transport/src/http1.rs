@@ -2,6 +2,7 @@
 
 use std::pin::Pin;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
 use futures::TryFutureExt;
 use http::{Request, Response};
@@ -36,10 +37,14 @@ pub async fn serve<S, H, F>(
     let activity = Arc::<Activity>::default();
     let mut timeouts = Timeouts::new(activity.clone());
     let stream = TokioIo::new(timeouts.track(stream));
+    // A client takes a connection that closes before the response for a refusal, and would repeat its write.
+    let has_responded = AtomicBool::new(false);
     let service = service_fn(|request| {
         steering.http1_request_begins();
-        handler(request, activity.clone())
+        has_responded.store(false, Relaxed);
+        handler(request, activity.clone()).inspect_ok(|_| has_responded.store(true, Relaxed))
     });
+    let is_responding = || has_responded.load(Relaxed) && activity.has_calls();
     let connection = http1::Builder::new()
         // See `http1_timeouts`.
         .header_read_timeout(None)
@@ -58,7 +63,7 @@ pub async fn serve<S, H, F>(
         },
         () = activity.reader.must_disconnect() => return,
         _ = stop.wait_for(|stop| *stop) => {}
-        () = steering.http1_request_must_end(|| activity.has_calls()) => return,
+        () = steering.http1_request_must_end(is_responding) => return,
     }
     connection.as_mut().graceful_shutdown();
     let _ = tokio::time::timeout(DRAIN_MAX, connection).await;
@@ -77,6 +82,7 @@ mod tests {
     use crate::http1_timeouts::IDLE_MAX;
     use crate::listener::HEADERS_TIMEOUT;
     use crate::rpc::response_body::Answer;
+    use crate::shedding::{HTTP1_DRAIN_MAX, Shedding};
 
     const SECOND: Duration = Duration::from_secs(1);
     const GET: &[u8] = b"GET / HTTP/1.1\r\nhost: a\r\n\r\n";
@@ -86,6 +92,7 @@ mod tests {
     struct Client {
         stream: DuplexStream,
         stop: watch::Sender<bool>,
+        shedding: watch::Sender<Shedding>,
     }
 
     fn client(answer_takes: Duration) -> Client {
@@ -100,8 +107,10 @@ mod tests {
             let answer = Response::new(Answer::Full(Bytes::from_static(BODY)));
             Ok(answer.map(|answer| call.answer(answer)))
         };
-        tokio::spawn(serve(server, Rejections::default(), handler, stopped, Arc::default()));
-        Client { stream, stop }
+        let shedding = watch::Sender::default();
+        let steering = Arc::new(Steering::new(shedding.subscribe(), Arc::default(), None));
+        tokio::spawn(serve(server, Rejections::default(), handler, stopped, steering));
+        Client { stream, stop, shedding }
     }
 
     impl Client {
@@ -200,6 +209,15 @@ mod tests {
             sleep(2 * HEADERS_TIMEOUT).await;
             client.send(b"x").await;
         }
+        client.hear().await;
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn shedding_never_cuts_off_a_request_before_its_response() {
+        let mut client = client(2 * HTTP1_DRAIN_MAX);
+        client.send(GET).await;
+        sleep(SECOND).await;
+        client.shedding.send_replace(Shedding::AllCalls);
         client.hear().await;
     }
 

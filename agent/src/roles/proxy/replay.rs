@@ -9,13 +9,14 @@ use http::{Request, Response};
 use http_body::Body;
 use http_body_util::BodyExt;
 use tokio::sync::mpsc;
+use transport::rpc::frame::PREFIX_BYTES;
 use transport::rpc::request_body::RequestBody;
-use transport::shedding::declare_alternative;
+use transport::shedding::{REFUSED_BYTES_MAX, declare_alternative};
 
 use super::upstream::{CallAnswer, Failed, Upstream};
 
-/// A request that goes on past this size is not sent again. Above a member's default request limit.
-const KEPT_BYTES_MAX: usize = 2 << 20;
+/// A request that goes on past this size is not sent again.
+const KEPT_BYTES_MAX: usize = REFUSED_BYTES_MAX + PREFIX_BYTES;
 
 /// A client's request, and the part of its body that has been read.
 pub struct Replay {

@@ -31,12 +31,15 @@ pub const HAS_ALTERNATIVE: HeaderName = HeaderName::from_static("quorate-has-alt
 /// Marks the HTTP response with which a server refuses a request that has [`HAS_ALTERNATIVE`]. The request had no effect.
 pub const REFUSED: HeaderName = HeaderName::from_static("quorate-refused");
 
+/// A longer message is not refused even with [`HAS_ALTERNATIVE`], so a proxy need not keep more for a repetition. Above
+/// a member's default request limit.
+pub const REFUSED_BYTES_MAX: usize = 2 << 20;
+
 /// How long [`Shedding::AllCalls`] lasts before the open calls of an HTTP/2 connection end. A write through a
 /// lagging server may still succeed, and streams should move soon.
 pub(crate) const HTTP2_DRAIN_MAX: Duration = Duration::from_secs(5);
 
-/// The same for HTTP/1, whose clients take a closed connection for a refusal and repeat the request. It is longer than
-/// a write's default timeout, so a write that may have had an effect gets its error instead.
+/// The same for a response over HTTP/1 that has begun, such as a watch.
 pub(crate) const HTTP1_DRAIN_MAX: Duration = Duration::from_secs(10);
 
 /// Which calls a server steers to the other servers.

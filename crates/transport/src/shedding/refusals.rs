@@ -23,6 +23,9 @@ const IDENTICAL_MAX: usize = 4096;
 /// A repetition is sent at least this much later than its call, because it waits for SETTINGS.
 const REPEAT_GAP_MIN: Duration = Duration::from_millis(50);
 
+/// The same for a repetition on a connection that was ready already.
+const PARALLEL_GAP_MIN: Duration = Duration::from_millis(10);
+
 /// How far the deadlines of a call and its repetition may differ, through delays on the way.
 const DEADLINE_ERROR_MAX: Duration = Duration::from_secs(1);
 
@@ -43,6 +46,7 @@ pub(super) type ClientAddress = Option<IpAddr>;
 pub struct CallSummary {
     content_hash: u64,
     timeout: Option<Duration>,
+    pub(super) message_bytes: usize,
     pub(super) arrived_at: Instant,
 }
 
@@ -51,31 +55,57 @@ impl CallSummary {
     pub fn of(method: Method, headers: &HeaderMap, message: &[u8]) -> Self {
         let mut hasher = DefaultHasher::new();
         (method as u8, message).hash(&mut hasher);
-        let timeout = metadata::timeout(headers).filter(|timeout| *timeout <= PRECISE_TIMEOUT_MAX);
-        Self { content_hash: hasher.finish(), timeout, arrived_at: Instant::now() }
+        Self {
+            content_hash: hasher.finish(),
+            timeout: metadata::timeout(headers),
+            message_bytes: message.len(),
+            arrived_at: Instant::now(),
+        }
     }
 
-    /// Compares this call, on a connection that became ready at `ready_at`, with a refused one of the same content.
-    fn compare(&self, refused: &Self, ready_at: Instant) -> Recognition {
-        if refused.arrived_at + REPEAT_GAP_MIN > ready_at {
+    /// A deadline tells calls apart without the address, which NAT may change from one connection to the next.
+    fn key(&self, client: ClientAddress) -> CallKey {
+        (if self.timeout.is_some() { None } else { client }, self.content_hash)
+    }
+}
+
+/// The client, for a call without a deadline, and the hash of the call's content.
+type CallKey = (ClientAddress, u64);
+
+#[derive(Clone, Copy, Debug)]
+struct Refusal {
+    call: CallSummary,
+    refused_at: Instant,
+}
+
+impl Refusal {
+    /// Compares the refused call with one of the same content, on a connection that became ready at `ready_at`.
+    fn compare(&self, call: &CallSummary, ready_at: Instant) -> Recognition {
+        // A repetition may also meet a connection that is ready by chance, although its client has other servers.
+        let was_ready_later = self.refused_at + REPEAT_GAP_MIN <= ready_at;
+        let precise_timeout = self.call.timeout.filter(|timeout| *timeout <= PRECISE_TIMEOUT_MAX);
+        let (Some(earlier), Some(left)) = (precise_timeout, call.timeout) else {
+            if self.call.arrived_at + REPEAT_GAP_MIN > ready_at {
+                return Recognition::New;
+            }
+            // A repetition that has waited for the SETTINGS follows them at once.
+            if was_ready_later && call.arrived_at <= ready_at + REPEAT_GAP_MIN {
+                return Recognition::Repeat;
+            }
+            return Recognition::PossibleRepeat;
+        };
+        // A new call has its whole timeout again, and a repetition keeps its deadline.
+        let waited = earlier.saturating_sub(left);
+        let elapsed = call.arrived_at.saturating_duration_since(self.call.arrived_at);
+        if waited < (elapsed / 2).clamp(PARALLEL_GAP_MIN, REPEAT_GAP_MIN)
+            || waited.abs_diff(elapsed) > DEADLINE_ERROR_MAX
+        {
             return Recognition::New;
         }
-        match (refused.timeout, self.timeout) {
-            (Some(earlier), Some(left)) => {
-                // A new call has its whole timeout again, and a repetition keeps its deadline.
-                let elapsed = self.arrived_at.saturating_duration_since(refused.arrived_at);
-                let has_waited = left + REPEAT_GAP_MIN <= earlier;
-                if has_waited && earlier.abs_diff(elapsed + left) <= DEADLINE_ERROR_MAX {
-                    Recognition::Repeat
-                } else {
-                    Recognition::New
-                }
-            }
-            // A repetition has waited for the SETTINGS, and follows them at once.
-            (None, None) if self.arrived_at <= ready_at + REPEAT_GAP_MIN => Recognition::Repeat,
-            (None, None) => Recognition::PossibleRepeat,
-            _ => Recognition::New,
+        if was_ready_later && waited >= elapsed / 2 {
+            return Recognition::Repeat;
         }
+        Recognition::PossibleRepeat
     }
 }
 
@@ -83,19 +113,19 @@ impl CallSummary {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Recognition {
     New,
-    /// An identical call has been refused, and neither has a deadline that tells them apart. Or the repetition has not
-    /// had to wait for this connection, so its client may have picked it among others.
+    /// It may have been, but that does not show that its client has no other server.
     PossibleRepeat,
+    /// It has been, and has then waited for this server.
     Repeat,
 }
 
 /// The recent refusals of all connections of a server.
 #[derive(Debug, Default)]
 pub(crate) struct Refusals {
-    /// By client and content, oldest first, each with the time of its refusal.
-    calls: HashMap<(ClientAddress, u64), VecDeque<(CallSummary, Instant)>>,
+    /// Oldest first.
+    calls: HashMap<CallKey, VecDeque<Refusal>>,
     /// The time of each refusal in `calls` and its key, oldest first.
-    order: VecDeque<(Instant, (ClientAddress, u64))>,
+    order: VecDeque<(Instant, CallKey)>,
     /// The clients that are about to reconnect after a refusal, once for each connection, oldest first.
     expected: VecDeque<(Instant, ClientAddress)>,
 }
@@ -107,13 +137,13 @@ impl Refusals {
         if self.order.len() >= REFUSALS_MAX {
             return false;
         }
-        let key = (client, call.content_hash);
+        let (key, refused_at) = (call.key(client), Instant::now());
         let identical = self.calls.entry(key).or_default();
         if identical.len() >= IDENTICAL_MAX {
             return false;
         }
-        identical.push_back((call, Instant::now()));
-        self.order.push_back((Instant::now(), key));
+        identical.push_back(Refusal { call, refused_at });
+        self.order.push_back((refused_at, key));
         true
     }
 
@@ -125,16 +155,8 @@ impl Refusals {
         ready_at: Instant,
     ) -> Recognition {
         self.forget_old();
-        let identical = self.calls.get(&(client, call.content_hash)).into_iter().flatten();
-        let recognize = |(refused, refused_at): &(CallSummary, Instant)| {
-            let recognition = call.compare(refused, ready_at);
-            // A call that has waited for a leader is refused long after its arrival.
-            if *refused_at + REPEAT_GAP_MIN > ready_at {
-                return recognition.min(Recognition::PossibleRepeat);
-            }
-            recognition
-        };
-        identical.map(recognize).max().unwrap_or(Recognition::New)
+        let identical = self.calls.get(&call.key(client)).into_iter().flatten();
+        identical.map(|refusal| refusal.compare(call, ready_at)).max().unwrap_or(Recognition::New)
     }
 
     /// Notes that the client's next connection may carry repetitions.
@@ -190,7 +212,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_repetition_has_the_same_client_content_and_deadline() {
+    async fn a_repetition_has_the_same_content_and_deadline() {
         let mut refusals = Refusals::default();
         assert!(refusals.remember(CLIENT, put(b"a", Some(5000))));
         advance(Duration::from_millis(120)).await;
@@ -201,7 +223,7 @@ mod tests {
             (CLIENT, b"a", Some(2000), New),
             (CLIENT, b"a", None, New),
             (CLIENT, b"b", Some(4880), New),
-            (None, b"a", Some(4880), New),
+            (None, b"a", Some(4880), Repeat),
         ] {
             let found = refusals.recognize(client, &put(message, timeout_ms), Instant::now());
             assert_eq!(found, expected, "{client:?} {message:?} {timeout_ms:?}");
@@ -223,16 +245,28 @@ mod tests {
         assert_eq!(recognize(Instant::now()), New);
     }
 
+    /// Regression: a client with all endpoints kept a member that was cut off, because round robin had sent one
+    /// repetition there.
     #[tokio::test(start_paused = true)]
-    async fn a_repetition_on_a_connection_that_was_already_ready_may_have_other_servers() {
-        let (mut refusals, call) = (Refusals::default(), put(b"a", Some(5000)));
-        advance(Duration::from_secs(4)).await;
-        let ready_at = Instant::now();
-        refusals.remember(CLIENT, call);
-        advance(2 * REPEAT_GAP_MIN).await;
-        let repetition = put(b"a", Some(900));
-        assert_eq!(refusals.recognize(CLIENT, &repetition, ready_at), PossibleRepeat);
-        assert_eq!(refusals.recognize(CLIENT, &repetition, Instant::now()), Repeat);
+    async fn a_repetition_on_a_connection_that_was_ready_proves_nothing() {
+        for waited_ms in [20, 4000] {
+            let (mut refusals, call) = (Refusals::default(), put(b"a", Some(5000)));
+            advance(Duration::from_millis(waited_ms)).await;
+            refusals.remember(CLIENT, call);
+            let repetition = put(b"a", Some(5000 - waited_ms));
+            assert_eq!(refusals.recognize(CLIENT, &repetition, Instant::now()), PossibleRepeat);
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_long_timeout_need_not_shrink() {
+        let mut refusals = Refusals::default();
+        refusals.remember(CLIENT, put(b"a", Some(99_050)));
+        advance(Duration::from_millis(120)).await;
+        for left_ms in [99_050, 98_930] {
+            let repetition = put(b"a", Some(left_ms));
+            assert_eq!(refusals.recognize(CLIENT, &repetition, Instant::now()), Repeat);
+        }
     }
 
     #[tokio::test(start_paused = true)]

@@ -10,7 +10,7 @@ use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::refusals::{CallSummary, ClientAddress, Recognition, Refusals};
-use super::{HTTP1_DRAIN_MAX, HTTP2_DRAIN_MAX, Shedding, Turn};
+use super::{HTTP1_DRAIN_MAX, HTTP2_DRAIN_MAX, REFUSED_BYTES_MAX, Shedding, Turn};
 use super::{all_calls_lasts, declared_alternative, never, next, until};
 
 /// The wait for SETTINGS after a refusal. By then a client with another server has sent its repetition there, and a
@@ -22,6 +22,9 @@ const READY_FOR: Duration = Duration::from_millis(150);
 
 /// How long the first calls on trial wait for a repetition that the client has sent together with them.
 const BURST_WAIT: Duration = Duration::from_millis(20);
+
+/// gRPC libraries repeat no call with a longer message: grpc-go keeps 256 KiB for that.
+const REPEATED_BYTES_MAX: usize = 250 << 10;
 
 /// The part of a shedding server that concerns one connection. The default never steers.
 #[derive(Debug)]
@@ -76,7 +79,7 @@ impl Steering {
             return false;
         }
         if let Some(has_alternative) = declared_alternative(headers) {
-            return self.follow_declaration(has_alternative);
+            return self.follow_declaration(has_alternative, &call);
         }
         // tonic repeats no call. It only seems to wait for the SETTINGS if it connects long before its first call.
         if has_user_agent(headers, "tonic/") {
@@ -95,7 +98,7 @@ impl Steering {
             return false;
         }
         if let Some(has_alternative) = declared_alternative(headers) {
-            return self.follow_declaration(has_alternative);
+            return self.follow_declaration(has_alternative, &call);
         }
         // On an older connection, only the name of its library shows that a client repeats a refused call.
         let mut phase = self.phase.lock();
@@ -113,14 +116,15 @@ impl Steering {
         *self.shedding.borrow()
     }
 
-    fn follow_declaration(&self, has_alternative: bool) -> bool {
-        if has_alternative {
+    fn follow_declaration(&self, has_alternative: bool, call: &CallSummary) -> bool {
+        let is_refused = has_alternative && call.message_bytes <= REFUSED_BYTES_MAX;
+        if is_refused {
             *self.phase.lock() = Phase::Ordinary;
             self.refusing.notify_one();
         } else {
             self.end_trial();
         }
-        has_alternative
+        is_refused
     }
 
     fn end_trial(&self) {
@@ -148,9 +152,12 @@ impl Steering {
         }
     }
 
-    /// Returns false if the refusal cannot be remembered, because the repetition would then be refused too.
+    /// Ends the connection. Returns false if the call would not be repeated, or its repetition would not be recognized.
     fn refuse_and_remember(&self, phase: &mut Phase, call: CallSummary) -> bool {
         self.refusing.notify_one();
+        if call.message_bytes > REPEATED_BYTES_MAX {
+            return false;
+        }
         let mut refusals = self.refusals.lock();
         if let Phase::OnTrial(trial) = phase
             && std::mem::take(&mut trial.grants_quick_settings)
@@ -254,9 +261,9 @@ impl Steering {
         };
     }
 
-    /// Returns when an HTTP/1 request must end that is older than [`Shedding::AllCalls`], such as a long poll. An idle
+    /// Returns when an HTTP/1 response must end whose request is older than [`Shedding::AllCalls`], as a watch is. An idle
     /// connection stays open: its client would only reconnect, but moves on when a request fails.
-    pub(crate) async fn http1_request_must_end(&self, has_request: impl Fn() -> bool) {
+    pub(crate) async fn http1_request_must_end(&self, is_responding: impl Fn() -> bool) {
         let mut shedding = self.shedding.clone();
         loop {
             until(&mut shedding, |state| state != Shedding::AllCalls).await;
@@ -264,7 +271,7 @@ impl Steering {
             until(&mut shedding, |state| state == Shedding::AllCalls).await;
             self.replace_http1_phase(Phase::Draining);
             let has_lasted = Box::pin(all_calls_lasts(&mut shedding, HTTP1_DRAIN_MAX)).await;
-            if has_lasted && matches!(*self.phase.lock(), Phase::Draining) && has_request() {
+            if has_lasted && matches!(*self.phase.lock(), Phase::Draining) && is_responding() {
                 return;
             }
         }

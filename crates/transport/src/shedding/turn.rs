@@ -3,15 +3,15 @@
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 /// The shortest wait. A client that sends no request in this time is taken to wait for the SETTINGS.
-const SETTINGS_DELAY_MIN: Duration = Duration::from_millis(300);
+const SETTINGS_DELAY_MIN: Duration = Duration::from_millis(200);
 
-/// Each server has one turn in this period. The longest wait is thus well below etcdctl's dial timeout of 2 s.
-const PERIOD_MS: u64 = 1000;
+/// Each server has one turn in this period. The longest wait is thus 1 s, the default timeout of a kubelet's probe.
+const PERIOD_MS: u64 = 800;
 
 /// A server's position among the servers of its cluster.
 ///
 /// A call fails if a second server refuses its repetition, so shedding servers must not be ready at the same time. They
-/// divide each second of the wall clock among themselves. Skewed clocks make that no worse than a random delay.
+/// divide each period of the wall clock among themselves. Skewed clocks make that no worse than a random delay.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Turn {
     /// From 0, in an order that all servers share.
@@ -40,8 +40,8 @@ mod tests {
             let opened = Duration::from_millis(opened_ms);
             let delays =
                 [0, 1, 2].map(|rank| Turn { rank, servers: 3 }.settings_delay(UNIX_EPOCH + opened));
-            assert_eq!(delays.map(|delay| (opened + delay).subsec_millis()), [0, 333, 666]);
-            assert!(delays.iter().all(|delay| (300..1300).contains(&delay.as_millis())));
+            assert_eq!(delays.map(|delay| (opened + delay).as_millis() % 800), [0, 266, 533]);
+            assert!(delays.iter().all(|delay| (200..1000).contains(&delay.as_millis())));
         }
     }
 }

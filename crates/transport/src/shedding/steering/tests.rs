@@ -151,6 +151,19 @@ async fn a_client_that_may_not_repeat_a_call_is_refused_only_at_its_own_request(
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_call_that_is_too_long_to_be_repeated_is_served() {
+    let server = Server::new(Shedding::AllCalls);
+    let mut headers = Call::of_library("grpc-go/1.60.0").headers;
+    let long = |bytes| CallSummary::of(Method::Put, &HeaderMap::new(), &vec![0; bytes]);
+    let (steering, _) = server.on_trial().await;
+    assert!(!steering.refuses(long(300_000), &headers).await);
+    assert!(!server.accept().refuses_after_wait(long(300_000), &headers));
+    declare_alternative(&mut headers, true);
+    assert!(steering.refuses(long(300_000), &headers).await);
+    assert!(!steering.refuses(long(REFUSED_BYTES_MAX + 1), &headers).await);
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_call_that_is_refused_after_a_wait_is_not_refused_again() {
     let server = Server::new(Shedding::NewCalls);
     let (older, call) = (server.accept(), Call::of_library("grpc-go/1.60.0"));
