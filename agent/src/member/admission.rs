@@ -14,7 +14,11 @@ use transport::rpc::status::Failure;
 pub async fn admit(member: &Member, method: Method, requires_leader: bool) -> Result<(), Failure> {
     serves(method, || member.voting_status()).map_err(|error| member.unprocessed(error))?;
     if requires_leader && !member.has_leader() {
-        return Err(Error::NoLeader.into());
+        // A renewal needs nothing of this member's raft, and a client with no other endpoint would lose its lease.
+        let can_renew = method == Method::LeaseKeepAlive && member.node.hears_of_leader();
+        if !can_renew {
+            return Err(Error::NoLeader.into());
+        }
     }
     if touches_keys_or_leases(method) {
         check_not_corrupt(member).await?;

@@ -12,6 +12,7 @@ use tokio::time::{Instant, timeout_at};
 
 use crate::consensus::Shared;
 use crate::consensus::command_support;
+use crate::consensus::leadership::Leadership;
 use crate::model::codec::Wire;
 use crate::model::participation::Action;
 use crate::peer::{CAN_LEAD, CHECK_DISKS, KNOWS_COMMAND, Kind, LinkError, SAVED_VOTE, TRUSTS_FOR};
@@ -42,7 +43,7 @@ impl Shared {
     ) -> Result<Bytes, Error> {
         let deadline = Instant::now() + self.request_timeout;
         loop {
-            let Ok(leader) = timeout_at(deadline, self.wait_for_leader()).await else {
+            let Ok(leader) = timeout_at(deadline, self.find_leader(is_change)).await else {
                 return Err(if is_change { Error::NotProposed } else { Error::Timeout });
             };
             // The leader of a removed member may have been removed too.
@@ -55,6 +56,24 @@ impl Shared {
                 answer => return answer.map_err(LinkError::into_etcd),
             }
             tokio::time::sleep(RETRY_PAUSE).await;
+        }
+    }
+
+    /// Returns the leader as soon as one is known. For a query, a peer's report that it leads is enough, because the
+    /// receiver confirms its leadership: a member whose raft log hangs cannot save a vote, and so never follows a new leader.
+    async fn find_leader(&self, is_change: bool) -> u64 {
+        let reported = async {
+            loop {
+                if let Some(leader) = self.service.peers.reported_leader() {
+                    return leader;
+                }
+                tokio::time::sleep(RETRY_PAUSE).await;
+            }
+        };
+        tokio::select! {
+            biased;
+            leader = self.wait_for_leader() => leader,
+            leader = reported, if !is_change => leader,
         }
     }
 
@@ -82,9 +101,14 @@ impl Shared {
     /// Sends a query to `leader` and abandons it when the leader changes.
     async fn question(&self, leader: u64, method: u8, payload: Bytes) -> Result<Bytes, LinkError> {
         let mut leadership = self.leadership.subscribe();
+        let was_known = leadership.borrow().leader.is_some();
+        let has_changed = |now: &Leadership| match now.leader {
+            Some(known) => known != MemberId(leader),
+            None => was_known,
+        };
         tokio::select! {
             answer = self.call(leader, method, payload, self.request_timeout) => answer,
-            Ok(_) = leadership.wait_for(|now| now.leader != Some(MemberId(leader))) => {
+            Ok(_) = leadership.wait_for(has_changed) => {
                 Err(LinkError::Failed(Error::LeaderChanged))
             }
         }

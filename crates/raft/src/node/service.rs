@@ -21,6 +21,11 @@ impl Node {
         self.shared.peer_condition(id.0)
     }
 
+    /// Whether a peer has just reported that it leads. [`Self::call_leader`] then works although this member has no leader.
+    pub fn hears_of_leader(&self) -> bool {
+        self.shared.service.peers.reported_leader().is_some()
+    }
+
     /// Whether the raft log and the database can grow.
     pub fn has_disk_space(&self) -> bool {
         self.shared.has_disk_space()

@@ -43,6 +43,16 @@ impl PeerReports {
         if report.received.elapsed() < self.silent_after { report.condition } else { None }
     }
 
+    /// The peer that has most recently reported that it leads and commits promptly, unless it has fallen silent.
+    pub(crate) fn reported_leader(&self) -> Option<u64> {
+        let reports = self.reports.lock();
+        let leading = reports.iter().filter(|(_, report)| {
+            let is_prompt = report.condition.is_some_and(|condition| condition.commits_promptly);
+            is_prompt && report.received.elapsed() < self.silent_after
+        });
+        leading.max_by_key(|(_, report)| report.received).map(|(id, _)| *id)
+    }
+
     /// What `local` knows of a peer now.
     pub(crate) fn peer(&self, id: u64, local: &LocalMember) -> Peer {
         let report = self.reports.lock().get(&id).copied();

@@ -54,6 +54,23 @@ async fn follower_with_a_hung_log_sheds_its_clients_until_the_disk_is_back() {
     assert_eq!([leading.times_shed(), sick.times_shed()], [0, 1]);
 }
 
+/// Regression: a client that knew only this member could not renew its lease.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn former_leader_with_a_hung_log_reaches_its_successor() {
+    let members = serving_cluster().await;
+    let sick = &members[0].node;
+    let hang = hang_log(sick);
+    // The followers' disks commit the entry.
+    let _ = sick.check_commit().await;
+    until("another member leads", || sick.hears_of_leader()).await;
+    until("it has no leader", || sick.shared().leadership.borrow().leader.is_none()).await;
+    answered(async || sick.call_leader(7, "abc".into()).await).await.expect("the successor");
+
+    drop(hang);
+    until("it serves again", || sick.condition().serves).await;
+    put(sick, "k", "v").await;
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn leader_with_a_hung_database_transfers_leadership() {
     let members = serving_cluster().await;
