@@ -131,6 +131,7 @@ impl Judge {
         condition.serves = sample.has_clients
             && sample.may_write
             && !is_sick
+            && self.leaderless_for.is_zero()
             && shedding == Shedding::Off
             && leader_has_write_quorum(sample, condition);
         condition.commits_promptly = sample.is_leader && condition.serves && sample.applied >= due;
@@ -374,7 +375,11 @@ impl Judge {
                 let has_just_found_leader = sample.leader.is_some()
                     && !self.knows_leader.has_lasted(now, self.limits.steady_after);
                 let is_cut_off = self.leaderless_for >= self.limits.cut_off_after;
-                condition.is_lagging || is_cut_off && !has_just_found_leader
+                // Raft's messages have kept trickling in, so the network is up, and this member's link is congested.
+                let without_echoes = self.limits.silent_after + self.leaderless_for;
+                let is_congested =
+                    condition.is_leaderless && self.knows_leader.has_lasted(now, without_echoes);
+                condition.is_lagging || is_congested || (is_cut_off && !has_just_found_leader)
             }
             Others::Serve if may_be_the_links_fault(condition) => {
                 self.is_own_link_at_fault(now, sample)
