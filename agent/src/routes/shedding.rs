@@ -55,6 +55,7 @@ pub async fn steer(
             && let Some(wait) = leader_wait(member, caller.headers)
         {
             tokio::time::sleep(wait).await;
+            caller.connection.steering.trials_end().await;
             let has_had_no_leader = matches!(leadership.has_changed(), Ok(false));
             if has_had_no_leader
                 && caller.connection.steering.refuses_after_wait(call, caller.headers)

@@ -128,6 +128,8 @@ pub(crate) struct Refusals {
     order: VecDeque<(Instant, CallKey)>,
     /// The clients that are about to reconnect after a refusal, once for each connection, oldest first.
     expected: VecDeque<(Instant, ClientAddress)>,
+    /// Until when the latest connection on trial may get calls.
+    pub(super) ready_until: Option<Instant>,
 }
 
 impl Refusals {

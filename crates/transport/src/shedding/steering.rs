@@ -26,6 +26,9 @@ const BURST_WAIT: Duration = Duration::from_millis(20);
 /// gRPC libraries repeat no call with a longer message: grpc-go keeps 256 KiB for that.
 const REPEATED_BYTES_MAX: usize = 250 << 10;
 
+/// The longest that a refusal after a wait is put off, so that the repetition still has time at another server.
+const REFUSAL_DELAY_MAX: Duration = Duration::from_millis(500);
+
 /// The part of a shedding server that concerns one connection. The default never steers.
 #[derive(Debug)]
 pub struct Steering {
@@ -90,6 +93,19 @@ impl Steering {
         sleep_until(verdict_at).await;
         let mut phase = self.phase.lock();
         matches!(*phase, Phase::OnTrial(_)) && self.refuse_and_remember(&mut phase, call)
+    }
+
+    /// Returns when no connection is on trial, or after a short time. A call that is refused while its client has a
+    /// ready connection to this server may be repeated here, and would then be served although it cannot succeed.
+    pub async fn trials_end(&self) {
+        let latest = Instant::now() + REFUSAL_DELAY_MAX;
+        loop {
+            let ready_until = self.refusals.lock().ready_until.map(|until| until.min(latest));
+            match ready_until {
+                Some(until) if until > Instant::now() => sleep_until(until).await,
+                _ => return,
+            }
+        }
     }
 
     /// Whether a gRPC call that has waited here without any effect is refused now.
@@ -205,6 +221,9 @@ impl Steering {
                 grants_quick_settings: !is_quick,
             }),
         };
+        if let Phase::OnTrial(trial) = phase {
+            self.refusals.lock().ready_until = Some(trial.ready_at + READY_FOR + BURST_WAIT);
+        }
         *self.phase.lock() = phase;
     }
 

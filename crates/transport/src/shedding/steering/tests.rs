@@ -72,6 +72,18 @@ impl Call {
     }
 }
 
+/// Regression: the repetition went to the connection on trial, was served there, and timed out.
+#[tokio::test(start_paused = true)]
+async fn refusal_after_a_wait_is_put_off_while_a_connection_is_ready() {
+    let server = Server::new(Shedding::NewCalls);
+    let (older, began) = (server.accept(), Instant::now());
+    older.trials_end().await;
+    assert_eq!(began.elapsed(), Duration::ZERO);
+    let (_on_trial, delay) = server.on_trial().await;
+    older.trials_end().await;
+    assert_eq!(began.elapsed(), delay + READY_FOR + BURST_WAIT);
+}
+
 async fn happens(event: impl Future) -> bool {
     timeout(LONG, event).await.is_ok()
 }
