@@ -1,5 +1,6 @@
 //! The calls that a server has just refused, so that it recognizes one that comes back.
 
+use std::cmp::Reverse;
 use std::collections::{HashMap, VecDeque};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::net::IpAddr;
@@ -79,6 +80,15 @@ struct Refusal {
 }
 
 impl Refusal {
+    /// How far the deadline of `call` is from that of the refused call; zero unless both have one.
+    fn deadline_error(&self, call: &CallSummary) -> Duration {
+        let (Some(earlier), Some(left)) = (self.call.timeout, call.timeout) else {
+            return Duration::ZERO;
+        };
+        let elapsed = call.arrived_at.saturating_duration_since(self.call.arrived_at);
+        earlier.abs_diff(elapsed + left)
+    }
+
     /// Compares the refused call with one of the same content, on a connection that became ready at `ready_at`.
     fn compare(&self, call: &CallSummary, ready_at: Instant) -> Recognition {
         // A repetition may also meet a connection that is ready by chance, although its client has other servers.
@@ -98,7 +108,7 @@ impl Refusal {
         let waited = earlier.saturating_sub(left);
         let elapsed = call.arrived_at.saturating_duration_since(self.call.arrived_at);
         if waited < (elapsed / 2).clamp(PARALLEL_GAP_MIN, REPEAT_GAP_MIN)
-            || waited.abs_diff(elapsed) > DEADLINE_ERROR_MAX
+            || self.deadline_error(call) > DEADLINE_ERROR_MAX
         {
             return Recognition::New;
         }
@@ -158,7 +168,12 @@ impl Refusals {
     ) -> Recognition {
         self.forget_old();
         let identical = self.calls.get(&call.key(client)).into_iter().flatten();
-        identical.map(|refusal| refusal.compare(call, ready_at)).max().unwrap_or(Recognition::New)
+        // Of identical calls, only the one with the nearest deadline can be this call.
+        identical
+            .map(|refusal| (refusal.deadline_error(call), refusal.compare(call, ready_at)))
+            .filter(|(_, recognition)| *recognition != Recognition::New)
+            .min_by_key(|(error, recognition)| (*error, Reverse(*recognition)))
+            .map_or(Recognition::New, |(_, recognition)| recognition)
     }
 
     /// Notes that the client's next connection may carry repetitions.
@@ -258,6 +273,19 @@ mod tests {
             let repetition = put(b"a", Some(5000 - waited_ms));
             assert_eq!(refusals.recognize(CLIENT, &repetition, Instant::now()), PossibleRepeat);
         }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_repetition_is_not_taken_for_that_of_an_earlier_identical_call() {
+        let (mut refusals, first) = (Refusals::default(), put(b"a", Some(5000)));
+        advance(Duration::from_millis(200)).await;
+        let second = put(b"a", Some(5000));
+        advance(Duration::from_millis(3800)).await;
+        refusals.remember(CLIENT, first);
+        advance(Duration::from_millis(200)).await;
+        refusals.remember(CLIENT, second);
+        let repetition = put(b"a", Some(1000));
+        assert_eq!(refusals.recognize(CLIENT, &repetition, Instant::now()), PossibleRepeat);
     }
 
     #[tokio::test(start_paused = true)]
