@@ -34,8 +34,10 @@ pub enum Buffer {
     DatabaseQueue,
     /// The key-value pairs that are copied into the responses to writes while they are applied.
     WriteResponses,
-    /// Responses that clients have not read.
+    /// Responses that clients have not read. Huge ones have as much again.
     Responses,
+    /// One response that is built whole, or one row list. It may exceed its buffer while that is less than half full.
+    SingleResponse,
     /// The row lists of transactions and sorted ranges in progress.
     RowLists,
     /// Events that wait for their watch streams.
@@ -85,6 +87,7 @@ impl Buffer {
             Self::DatabaseQueue => (32, 4 * MIB, 16 * MIB),
             Self::WriteResponses => (64, MIB, 64 * MIB),
             Self::Responses => (8, 8 * MIB, 512 * MIB),
+            Self::SingleResponse => (3, 8 * MIB, 256 * MIB),
             Self::RowLists => (12, 4 * MIB, 256 * MIB),
             Self::WatchOutboxes => (32, 2 * MIB, 128 * MIB),
             Self::WatchInbox => (64, MIB, 16 * MIB),

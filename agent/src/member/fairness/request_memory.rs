@@ -30,6 +30,11 @@ impl Fairness {
         self.wait(&mut turn).await;
         Ok(Some(turn))
     }
+
+    /// Whether any request is waiting in [`Self::request_turn`].
+    pub fn requests_wait_for_memory(&self) -> bool {
+        self.requests.waiting() > 0
+    }
 }
 
 /// Each waiting request holds at most its stream's window, whatever its length.

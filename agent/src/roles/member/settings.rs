@@ -136,6 +136,7 @@ pub fn raft(
             ),
             max_txn_ops: config.limits.txn_ops_max,
             response_bytes_max: Buffer::RowLists.bytes(),
+            single_response_bytes_max: Buffer::SingleResponse.bytes(),
             large_index_bytes: Buffer::KeyIndex.bytes() as u64,
             report_large_index: index_memory::warn,
         },

@@ -15,6 +15,7 @@ const CACHE_DIVISOR: usize = 4;
 pub(crate) struct Budget {
     used_bytes: AtomicUsize,
     bytes_max: usize,
+    single_bytes_max: usize,
 }
 
 /// One response's share of the [`Budget`], released on drop.
@@ -24,8 +25,8 @@ pub(crate) struct Reservation {
 }
 
 impl Budget {
-    pub fn new(bytes_max: usize) -> Arc<Self> {
-        Arc::new(Self { used_bytes: AtomicUsize::new(0), bytes_max })
+    pub fn new(bytes_max: usize, single_bytes_max: usize) -> Arc<Self> {
+        Arc::new(Self { used_bytes: AtomicUsize::new(0), bytes_max, single_bytes_max })
     }
 
     /// Starts an empty reservation.
@@ -46,7 +47,13 @@ impl Reservation {
     /// `ResourceExhausted` when the budget would be exceeded.
     pub fn grow(&mut self, bytes: usize) -> Result<(), Error> {
         let bytes_max = self.budget.bytes_max;
-        if self.grow_within(bytes, bytes_max) {
+        let total = self.bytes.saturating_add(bytes);
+        let used_max = if total <= self.budget.single_bytes_max {
+            bytes_max.max(bytes_max / 2 + counted(total))
+        } else {
+            bytes_max
+        };
+        if self.grow_within(bytes, used_max) {
             return Ok(());
         }
         Err(Error::ResourceExhausted(format!(
@@ -81,4 +88,19 @@ impl Drop for Reservation {
 
 fn counted(bytes: usize) -> usize {
     bytes.saturating_sub(UNCOUNTED_BYTES)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn one_response_may_exceed_the_budget_while_the_others_use_little() {
+        let budget = Budget::new(10 << 20, 40 << 20);
+        let (mut large, mut other) = (budget.reserve(), budget.reserve());
+        assert!(other.grow(6 << 20).is_ok() && large.grow(30 << 20).is_err());
+        drop(other);
+        assert!(large.grow(30 << 20).is_ok());
+        assert!(large.grow(11 << 20).is_err());
+    }
 }

@@ -33,6 +33,8 @@ pub struct Options {
     /// Bytes for the row lists of all deferred and sorted responses in progress. Local to this
     /// member: it never decides whether a command is applied.
     pub response_bytes_max: usize,
+    /// One response may exceed `response_bytes_max` up to this, while the others use at most half of that.
+    pub single_response_bytes_max: usize,
     /// The [`Store::index_bytes`] above which `report_large_index` is called.
     pub large_index_bytes: u64,
     /// Gets the size of a large index, and again whenever that has grown by a quarter. Must not block or use the store.
@@ -46,6 +48,7 @@ impl Default for Options {
             value_bytes_max: 1 << 30,
             max_txn_ops: 128,
             response_bytes_max: 256 << 20,
+            single_response_bytes_max: 0,
             large_index_bytes: u64::MAX,
             report_large_index: |_| {},
         }
@@ -103,7 +106,10 @@ impl Store {
     /// An empty store.
     pub fn new(options: Options) -> Self {
         Self {
-            response_budget: Budget::new(options.response_bytes_max),
+            response_budget: Budget::new(
+                options.response_bytes_max,
+                options.single_response_bytes_max,
+            ),
             options,
             index: Index::new(),
             current: FIRST_REVISION,

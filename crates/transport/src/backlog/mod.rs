@@ -6,7 +6,7 @@
 //! 2. At the limit, large responses and pieces wait for a [`MemoryPermit`], in order of arrival.
 //! 3. If clients that have stopped reading hold over half of the limit then, [`readers`] disconnects some of them.
 //!
-//! Short responses may overdraw the limit by half, and so may one response that needs over half of it.
+//! Short responses may overdraw the limit by half. One response may take up to [`Buffer::SingleResponse`].
 
 pub(crate) mod readers;
 #[cfg(test)]
@@ -40,20 +40,41 @@ const SMALL_PIECE_BYTES: usize = 16 << 10;
 /// A response of up to this length does not wait behind longer ones.
 const SHORT_BYTES_MAX: usize = 64 << 10;
 
-/// The longest response that is built whole, unless the limit is lower.
-const WHOLE_BYTES_MAX: usize = 256 << 20;
-
 /// How long a response that is built whole waits for its permit. Longer than it takes to find a stalled reader.
 const PERMIT_WAIT_MAX: Duration = Duration::from_secs(30);
 
-/// Bytes of unsent responses and of permits in the whole process.
-static WAITING_BYTES: AtomicUsize = AtomicUsize::new(0);
+/// A response is huge if it needs more than the limit divided by this number.
+const HUGE_DIVISOR: usize = 8;
 
-/// The queue for permits. Its head holds the semaphore's only permit, and waits for [`RELEASED`].
-static QUEUE: Semaphore = Semaphore::const_new(1);
+/// Pieces, and responses that are not huge.
+static ORDINARY: Pool = Pool::new();
 
-/// Tells the head of [`QUEUE`] that the backlog has shrunk.
-static RELEASED: Notify = Notify::const_new();
+/// Huge responses have a limit and a queue of their own, because a slow reader keeps one for minutes.
+static HUGE: Pool = Pool::new();
+
+/// A part of the process's backlog.
+struct Pool {
+    /// Bytes of unsent responses and of permits.
+    bytes: AtomicUsize,
+    /// The queue for permits. Its head holds the semaphore's only permit, and waits for `released`.
+    queue: Semaphore,
+    released: Notify,
+}
+
+impl Pool {
+    const fn new() -> Self {
+        let (queue, released) = (Semaphore::const_new(1), Notify::const_new());
+        Self { bytes: AtomicUsize::new(0), queue, released }
+    }
+
+    fn of(bytes: usize) -> &'static Self {
+        if bytes > Buffer::Responses.bytes() / HUGE_DIVISOR { &HUGE } else { &ORDINARY }
+    }
+
+    fn has_waiters(&self) -> bool {
+        self.queue.available_permits() == 0
+    }
+}
 
 /// Unsent response bytes, counted in the backlog until this guard is dropped.
 #[derive(Debug)]
@@ -73,7 +94,7 @@ impl UnsentBytes {
         }
         let limit = Buffer::Responses.bytes();
         // Watch events and the shortest responses take no permit, so nobody may be waiting for one.
-        if WAITING_BYTES.fetch_add(bytes, SeqCst) > overdrawn(limit) {
+        if Pool::of(bytes).bytes.fetch_add(bytes, SeqCst) > overdrawn(limit) {
             disconnect_stalled(limit / 2);
         }
         Self { bytes, reader: None }
@@ -101,7 +122,7 @@ impl UnsentBytes {
         let backlog_max =
             if bytes <= SHORT_BYTES_MAX { overdrawn(limit) } else { limit - bytes.min(limit / 2) };
         let add = |backlog: usize| (backlog <= backlog_max).then(|| backlog + bytes);
-        WAITING_BYTES.fetch_update(SeqCst, SeqCst, add).ok()?;
+        Pool::of(bytes).bytes.fetch_update(SeqCst, SeqCst, add).ok()?;
         Some(Self { bytes, reader: None })
     }
 }
@@ -111,12 +132,13 @@ impl Drop for UnsentBytes {
         if self.bytes == 0 {
             return;
         }
-        WAITING_BYTES.fetch_sub(self.bytes, SeqCst);
+        let pool = Pool::of(self.bytes);
+        pool.bytes.fetch_sub(self.bytes, SeqCst);
         if let Some(reader) = &self.reader {
             reader.release(self.bytes);
         }
-        if has_waiters() {
-            RELEASED.notify_one();
+        if pool.has_waiters() {
+            pool.released.notify_one();
         }
     }
 }
@@ -129,7 +151,7 @@ pub struct MemoryPermit(UnsentBytes);
 impl MemoryPermit {
     /// Reserves `bytes` for a response that is built whole, if they are available now.
     pub fn try_take(bytes: usize) -> Option<Self> {
-        if bytes > whole_bytes_max() {
+        if bytes > Buffer::SingleResponse.bytes() {
             return None;
         }
         Self::without_waiting(bytes)
@@ -140,12 +162,12 @@ impl MemoryPermit {
     /// # Errors
     /// `ResourceExhausted` when the response alone exceeds the limit; `TooManyRequests` after the wait.
     pub async fn take(bytes: usize) -> Result<Self, Error> {
-        if bytes > whole_bytes_max() {
+        if bytes > Buffer::SingleResponse.bytes() {
             return Err(Error::ResourceExhausted(format!(
                 "etcdserver: a response of {} MiB exceeds the limit of {} MiB for JSON and v2 \
                  responses; request fewer keys at a time",
                 bytes.div_ceil(1 << 20),
-                whole_bytes_max() >> 20
+                Buffer::SingleResponse.bytes() >> 20
             )));
         }
         timeout(PERMIT_WAIT_MAX, Self::wait(bytes)).await.map_err(|_| Error::TooManyRequests)
@@ -176,21 +198,22 @@ impl MemoryPermit {
         if bytes < SMALL_PIECE_BYTES {
             return Some(Self(UnsentBytes::NONE));
         }
-        if bytes > SHORT_BYTES_MAX && has_waiters() {
+        if bytes > SHORT_BYTES_MAX && Pool::of(bytes).has_waiters() {
             return None;
         }
         UnsentBytes::reserve(bytes).map(Self)
     }
 
     async fn queue(bytes: usize) -> Self {
-        let _head = QUEUE.acquire().await;
+        let pool = Pool::of(bytes);
+        let _head = pool.queue.acquire().await;
         loop {
             if let Some(unsent) = UnsentBytes::reserve(bytes) {
                 return Self(unsent);
             }
             disconnect_stalled(Buffer::Responses.bytes() / 2);
             // Readers may stall meanwhile, which releases nothing.
-            let _ = timeout(readers::CHECK_PAUSE, RELEASED.notified()).await;
+            let _ = timeout(readers::CHECK_PAUSE, pool.released.notified()).await;
         }
     }
 }
@@ -206,9 +229,9 @@ impl AsRef<[u8]> for HeldBytes {
     }
 }
 
-/// The current backlog of unsent responses, in bytes.
+/// The current backlog of unsent responses, without the huge ones, in bytes.
 pub fn waiting_bytes() -> usize {
-    WAITING_BYTES.load(SeqCst)
+    ORDINARY.bytes.load(SeqCst)
 }
 
 /// The current size limit for a piece of a response, in bytes.
@@ -224,14 +247,6 @@ pub fn whole_bytes() -> usize {
 /// Whether the backlog is so high that only small pieces are produced.
 fn is_high() -> bool {
     waiting_bytes() >= HIGH_BYTES_MAX.min(Buffer::Responses.bytes() / 2)
-}
-
-fn has_waiters() -> bool {
-    QUEUE.available_permits() == 0
-}
-
-fn whole_bytes_max() -> usize {
-    WHOLE_BYTES_MAX.min(Buffer::Responses.bytes())
 }
 
 fn overdrawn(limit: usize) -> usize {

@@ -12,9 +12,13 @@ fn limit() -> usize {
     Buffer::Responses.bytes()
 }
 
-fn reader_of(bytes: usize) -> (Arc<Reader>, UnsentBytes) {
+fn pieces(bytes: usize) -> Vec<UnsentBytes> {
+    (0..bytes / PIECE_BYTES).map(|_| UnsentBytes::count(PIECE_BYTES)).collect()
+}
+
+fn reader_of(bytes: usize) -> (Arc<Reader>, Vec<UnsentBytes>) {
     let reader = Arc::default();
-    let unsent = UnsentBytes::count(bytes).held_by(&reader);
+    let unsent = pieces(bytes).into_iter().map(|piece| piece.held_by(&reader)).collect();
     (reader, unsent)
 }
 
@@ -34,8 +38,8 @@ fn pieces_are_small_while_the_backlog_is_high() {
 
 #[tokio::test(start_paused = true)]
 async fn large_responses_wait_in_order_and_short_ones_pass() {
-    let (first, _second) = (UnsentBytes::count(limit() / 4), UnsentBytes::count(limit() / 2));
-    let mut waiting = pin!(MemoryPermit::wait(limit() / 2));
+    let (first, _second) = (pieces(limit() / 16), pieces(limit() / 8 * 7));
+    let mut waiting = pin!(MemoryPermit::wait(limit() / 8));
     assert!(waiting.as_mut().now_or_never().is_none());
     assert!(MemoryPermit::try_take(PIECE_BYTES).is_none(), "it fits, but came later");
     assert!(MemoryPermit::try_take(SHORT_BYTES_MAX).is_some());
@@ -46,10 +50,10 @@ async fn large_responses_wait_in_order_and_short_ones_pass() {
 
 #[tokio::test(start_paused = true)]
 async fn whole_response_has_a_size_limit_and_a_timeout() {
-    let too_long = MemoryPermit::take(WHOLE_BYTES_MAX + 1).await;
+    let too_long = MemoryPermit::take(Buffer::SingleResponse.bytes() + 1).await;
     assert!(matches!(too_long, Err(Error::ResourceExhausted(_))));
-    assert!(MemoryPermit::try_take(WHOLE_BYTES_MAX + 1).is_none());
-    let _all = UnsentBytes::count(limit());
+    assert!(MemoryPermit::try_take(Buffer::SingleResponse.bytes() + 1).is_none());
+    let _all = pieces(limit());
     assert_eq!(MemoryPermit::take(PIECE_BYTES).await.unwrap_err(), Error::TooManyRequests);
 }
 
@@ -75,7 +79,7 @@ async fn overload_by_clients_that_read_disconnects_nobody() {
     let mut waiting = pin!(MemoryPermit::wait(PIECE_BYTES));
     while Instant::now() < end {
         assert!(timeout(STALL_MIN / 2, waiting.as_mut()).await.is_err());
-        unsent.record_progress();
+        unsent[0].record_progress();
     }
     assert!(!is_disconnected(&slow) && !is_disconnected(&busy));
 }
@@ -92,10 +96,22 @@ async fn responses_without_permits_cannot_pile_up_for_a_stalled_reader() {
 async fn whole_response_is_charged_to_the_connection_of_its_request() {
     let deaf = Arc::<Reader>::default();
     let answer = || async {
-        MemoryPermit::take(WHOLE_BYTES_MAX).await.expect("it fits").hold("answer".into())
+        MemoryPermit::take(Buffer::SingleResponse.bytes())
+            .await
+            .expect("it fits")
+            .hold("answer".into())
     };
     let both = async { (answer().await, answer().await) };
     let _unread = readers::CURRENT.scope(deaf.clone(), both).await;
-    assert!(timeout(2 * STALL_MIN, MemoryPermit::wait(PIECE_BYTES)).await.is_err());
+    assert!(timeout(2 * STALL_MIN, answer()).await.is_err());
     assert!(is_disconnected(&deaf));
+}
+
+#[tokio::test(start_paused = true)]
+async fn slow_reader_of_a_huge_response_delays_only_other_huge_ones() {
+    host::memory::set_limit(384 << 20);
+    let _huge = MemoryPermit::take(100 << 20).await.expect("twice the limit, but alone");
+    let mut second = pin!(MemoryPermit::take(20 << 20));
+    assert!(second.as_mut().now_or_never().is_none());
+    assert!(MemoryPermit::try_take(2 << 20).is_some());
 }
