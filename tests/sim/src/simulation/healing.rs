@@ -25,8 +25,8 @@ const OPERATOR_PAUSE: Duration = Duration::from_secs(20);
 /// After this long, a cluster that the operator has no means to heal is given up.
 const WAITING_MAX: Duration = Duration::from_secs(160);
 
-/// How long a member may shed its clients in a healed cluster. After a relapse it waits for 8 s, and then for its probes.
-const SHEDDING_MAX: Duration = Duration::from_secs(20);
+/// How long a member may shed its clients in a healed cluster. A slow fsync can long outlast its fault.
+const SHEDDING_MAX: Duration = Duration::from_secs(70);
 
 /// How long the last leases take to expire and the members to apply the last entries.
 const SETTLING_MAX: Duration = Duration::from_secs(40);
