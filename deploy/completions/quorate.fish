@@ -90,7 +90,7 @@ complete -c quorate -n "__fish_quorate_needs_command" -l other-peers-client-urls
 complete -c quorate -n "__fish_quorate_needs_command" -l quorum-loss-after -d 'How long a majority of members must have been without their data before --quorum-loss-policy auto recovers the cluster.' -r -f
 complete -c quorate -n "__fish_quorate_needs_command" -l quorum-loss-policy -d 'What quorate boot does on quorum loss caused by lost disks: wait for quorate recover (manual), or recover from the best surviving copy (auto), which may lose writes.' -r -f -a "manual\t''
 auto\t''"
-complete -c quorate -n "__fish_quorate_needs_command" -l quota-compaction -d 'Compact the oldest history when 75% of the quota is in use, even within --auto-compaction-retention. auto means on in self-healing mode or with join seeds, and otherwise off.' -r -f -a "auto\t''
+complete -c quorate -n "__fish_quorate_needs_command" -l quota-compaction -d 'Compact the oldest history when 75% of the quota is in use, even within --auto-compaction-retention. auto means on in self-healing mode or with join seeds, unless the retention is set to 0.' -r -f -a "auto\t''
 on\t''
 off\t''"
 complete -c quorate -n "__fish_quorate_needs_command" -l restore-from -d 'Backup store of this cluster. If it contains a backup, quorate boot does not bootstrap an empty cluster, and --quorum-loss-policy auto restores the newest backup.' -r -f
@@ -248,7 +248,7 @@ complete -c quorate -n "__fish_quorate_using_subcommand boot" -l other-peers-cli
 complete -c quorate -n "__fish_quorate_using_subcommand boot" -l quorum-loss-after -d 'How long a majority of members must have been without their data before --quorum-loss-policy auto recovers the cluster.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand boot" -l quorum-loss-policy -d 'What quorate boot does on quorum loss caused by lost disks: wait for quorate recover (manual), or recover from the best surviving copy (auto), which may lose writes.' -r -f -a "manual\t''
 auto\t''"
-complete -c quorate -n "__fish_quorate_using_subcommand boot" -l quota-compaction -d 'Compact the oldest history when 75% of the quota is in use, even within --auto-compaction-retention. auto means on in self-healing mode or with join seeds, and otherwise off.' -r -f -a "auto\t''
+complete -c quorate -n "__fish_quorate_using_subcommand boot" -l quota-compaction -d 'Compact the oldest history when 75% of the quota is in use, even within --auto-compaction-retention. auto means on in self-healing mode or with join seeds, unless the retention is set to 0.' -r -f -a "auto\t''
 on\t''
 off\t''"
 complete -c quorate -n "__fish_quorate_using_subcommand boot" -l restore-from -d 'Backup store of this cluster. If it contains a backup, quorate boot does not bootstrap an empty cluster, and --quorum-loss-policy auto restores the newest backup.' -r -f
@@ -397,7 +397,7 @@ complete -c quorate -n "__fish_quorate_using_subcommand check" -l other-peers-cl
 complete -c quorate -n "__fish_quorate_using_subcommand check" -l quorum-loss-after -d 'How long a majority of members must have been without their data before --quorum-loss-policy auto recovers the cluster.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand check" -l quorum-loss-policy -d 'What quorate boot does on quorum loss caused by lost disks: wait for quorate recover (manual), or recover from the best surviving copy (auto), which may lose writes.' -r -f -a "manual\t''
 auto\t''"
-complete -c quorate -n "__fish_quorate_using_subcommand check" -l quota-compaction -d 'Compact the oldest history when 75% of the quota is in use, even within --auto-compaction-retention. auto means on in self-healing mode or with join seeds, and otherwise off.' -r -f -a "auto\t''
+complete -c quorate -n "__fish_quorate_using_subcommand check" -l quota-compaction -d 'Compact the oldest history when 75% of the quota is in use, even within --auto-compaction-retention. auto means on in self-healing mode or with join seeds, unless the retention is set to 0.' -r -f -a "auto\t''
 on\t''
 off\t''"
 complete -c quorate -n "__fish_quorate_using_subcommand check" -l restore-from -d 'Backup store of this cluster. If it contains a backup, quorate boot does not bootstrap an empty cluster, and --quorum-loss-policy auto restores the newest backup.' -r -f
@@ -623,7 +623,7 @@ complete -c quorate -n "__fish_quorate_using_subcommand recover" -l other-peers-
 complete -c quorate -n "__fish_quorate_using_subcommand recover" -l quorum-loss-after -d 'How long a majority of members must have been without their data before --quorum-loss-policy auto recovers the cluster.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand recover" -l quorum-loss-policy -d 'What quorate boot does on quorum loss caused by lost disks: wait for quorate recover (manual), or recover from the best surviving copy (auto), which may lose writes.' -r -f -a "manual\t''
 auto\t''"
-complete -c quorate -n "__fish_quorate_using_subcommand recover" -l quota-compaction -d 'Compact the oldest history when 75% of the quota is in use, even within --auto-compaction-retention. auto means on in self-healing mode or with join seeds, and otherwise off.' -r -f -a "auto\t''
+complete -c quorate -n "__fish_quorate_using_subcommand recover" -l quota-compaction -d 'Compact the oldest history when 75% of the quota is in use, even within --auto-compaction-retention. auto means on in self-healing mode or with join seeds, unless the retention is set to 0.' -r -f -a "auto\t''
 on\t''
 off\t''"
 complete -c quorate -n "__fish_quorate_using_subcommand recover" -l restore-from -d 'Backup store of this cluster. If it contains a backup, quorate boot does not bootstrap an empty cluster, and --quorum-loss-policy auto restores the newest backup.' -r -f
@@ -774,7 +774,7 @@ complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l other-peer
 complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l quorum-loss-after -d 'How long a majority of members must have been without their data before --quorum-loss-policy auto recovers the cluster.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l quorum-loss-policy -d 'What quorate boot does on quorum loss caused by lost disks: wait for quorate recover (manual), or recover from the best surviving copy (auto), which may lose writes.' -r -f -a "manual\t''
 auto\t''"
-complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l quota-compaction -d 'Compact the oldest history when 75% of the quota is in use, even within --auto-compaction-retention. auto means on in self-healing mode or with join seeds, and otherwise off.' -r -f -a "auto\t''
+complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l quota-compaction -d 'Compact the oldest history when 75% of the quota is in use, even within --auto-compaction-retention. auto means on in self-healing mode or with join seeds, unless the retention is set to 0.' -r -f -a "auto\t''
 on\t''
 off\t''"
 complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l restore-from -d 'Backup store of this cluster. If it contains a backup, quorate boot does not bootstrap an empty cluster, and --quorum-loss-policy auto restores the newest backup.' -r -f
