@@ -34,6 +34,7 @@ pub(crate) struct Judge {
     knows_leader: Streak,
     /// The latest leader, also after it has fallen silent.
     last_leader: Option<u64>,
+    leader_changed_at: Option<Instant>,
     /// Another member leads and serves, and does not commit promptly; and when that had last gone on for a while.
     leader_is_late: Streak,
     leader_was_late_at: Option<Instant>,
@@ -97,6 +98,7 @@ impl Judge {
             last_index: DelayedIndex::default(),
             knows_leader: Streak::default(),
             last_leader: None,
+            leader_changed_at: None,
             leader_is_late: Streak::default(),
             leader_was_late_at: None,
             leaderless_for: Duration::ZERO,
@@ -163,7 +165,9 @@ impl Judge {
             }
         }
         self.knows_leader.note(now, sample.leader.is_some());
-        self.last_leader = sample.leader.or(self.last_leader);
+        if sample.leader.is_some() && sample.leader != self.last_leader {
+            (self.last_leader, self.leader_changed_at) = (sample.leader, Some(now));
+        }
         let is_late = |leader: &Peer| leader.reports(|it| it.serves && !it.commits_promptly);
         self.leader_is_late.note(now, sample.leading_peer().is_some_and(is_late));
         if self.leader_is_late.has_lasted(now, self.limits.prompt_commit) {
@@ -391,6 +395,10 @@ impl Judge {
     /// A bad link has two ends. It is this member's if another follower has served steadily, or if the leader has, and no
     /// other follower has the same trouble.
     fn is_own_link_at_fault(&self, now: Instant, sample: &Sample) -> bool {
+        // The previous leader's link may be why this member is behind.
+        if self.leader_changed_at.is_some_and(|at| now - at < self.limits.steady_after) {
+            return false;
+        }
         // A release that reports no condition gets the benefit of the doubt.
         let is_steady = |peer: &Peer| {
             let has_reported = peer.report.is_some_and(|report| report.condition.is_some());
