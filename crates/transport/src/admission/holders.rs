@@ -143,12 +143,12 @@ impl Holders {
 }
 
 impl Table {
-    /// A connection of the address with the largest share, if that address would still have as much as `newcomer`
+    /// A connection of the address with the largest share, if that address would still have as much as `arriving`
     /// afterwards. So an evicted client that reconnects cannot evict its successor. The newest idle connection comes
     /// first, because a client never learns the outcome of a write whose connection is closed.
-    fn victim_for(&self, newcomer: Address) -> Option<(Address, u64)> {
+    fn victim_for(&self, arriving: Address) -> Option<(Address, u64)> {
         let &(largest_share, address) = self.by_share.last()?;
-        if largest_share < self.share(newcomer) + 2 {
+        if largest_share < self.share(arriving) + 2 {
             return None;
         }
         let newest_first = self.connections.range((address, 0)..=(address, u64::MAX)).rev();
@@ -250,17 +250,17 @@ mod tests {
         (holders, pool, slots)
     }
 
-    /// Lets `newcomer` evict for as long as it may. Returns how many slots it got.
+    /// Lets `arriving` evict for as long as it may. Returns how many slots it got.
     fn take_all(
         holders: &Arc<Holders>,
         slots: &mut Vec<ConnectionSlot>,
-        newcomer: Option<SocketAddr>,
+        arriving: Option<SocketAddr>,
     ) -> usize {
         let mut taken = 0;
-        while let Some(mut permit) = holders.evict_for(newcomer) {
+        while let Some(mut permit) = holders.evict_for(arriving) {
             assert!(permit.try_recv().is_err(), "the evicted connection is still open");
             slots.retain(|slot| slot.evicted().now_or_never().is_none());
-            slots.push(holders.register(newcomer, permit.try_recv().unwrap()));
+            slots.push(holders.register(arriving, permit.try_recv().unwrap()));
             taken += 1;
         }
         taken
