@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use serde::Deserialize;
 
-use crate::clients::{FailedWrite, Responses, WRITE_TIMEOUT};
+use crate::clients::{FailedWrite, PROBE_TIMEOUT, Responses, WRITE_TIMEOUT};
 use crate::faults::Fault;
 use crate::faults::lasting::LastingFault;
 use crate::health::SheddingStarts;
@@ -72,6 +72,12 @@ pub fn check_round(lasting: &LastingFault, round: &[Observation]) -> Result<(), 
             check_reachable(member)?;
             check_verdict(lasting, member)?;
             if lasting.doubtful.contains(&member.server) {
+                return Ok(());
+            }
+            if let Some(changes) = member.responses.auth_changes_until_timeout
+                && auth_changes_explain_timeout(lasting, round.len(), changes, PROBE_TIMEOUT)
+            {
+                trace::count("probe put that changes of users have delayed on slow disks");
                 return Ok(());
             }
             if has_quorum && lasting.is_well(member.server) {
@@ -184,20 +190,30 @@ fn was_sent_before_shedding(
     is_in_time && (write.began_at..=write.failed_at).contains(&shed_at)
 }
 
-/// A known limit: each change of users or roles makes the member propose a write in flight again. If every commit waits
-/// for a slow log disk, these attempts can outlast the client's timeout.
 fn was_delayed_by_auth_changes(lasting: &LastingFault, voters: usize, write: &FailedWrite) -> bool {
+    let has_timed_out = write.failed_at - write.began_at + TICK >= WRITE_TIMEOUT;
+    has_timed_out
+        && auth_changes_explain_timeout(lasting, voters, write.auth_changes, WRITE_TIMEOUT)
+}
+
+/// A known limit: each change of users or roles makes the member propose a write in flight again, where etcd rejects the
+/// write and its client repeats it. If every commit waits for a slow log disk, these attempts can outlast a timeout.
+fn auth_changes_explain_timeout(
+    lasting: &LastingFault,
+    voters: usize,
+    auth_changes: u64,
+    timeout: Duration,
+) -> bool {
     let Fault::SlowDisk(slow, Disks::Log | Disks::Both, sync_time) = &lasting.fault else {
         return false;
     };
     let has_fast_quorum = voters - slow.len() >= quorum(voters);
-    if has_fast_quorum || write.auth_changes < 2 {
+    if has_fast_quorum || auth_changes < 2 {
         return false;
     }
-    let has_timed_out = write.failed_at - write.began_at + TICK >= WRITE_TIMEOUT;
-    let attempts = WRITE_ATTEMPTS_MAX.min(1 + write.auth_changes);
+    let attempts = WRITE_ATTEMPTS_MAX.min(1 + auth_changes);
     let attempts_take = sync_time.mul_f64((attempts * SYNCS_PER_COMMIT_MAX) as f64);
-    has_timed_out && attempts_take >= WRITE_TIMEOUT
+    attempts_take >= timeout
 }
 
 /// Checks the leader's terms at [`DETECTION_MAX`] and at the end of a fault that spares a quorum.

@@ -28,7 +28,7 @@ use tokio::time::sleep;
 pub use self::final_state::{KEY_RULE, WATCH_RULE};
 pub use self::go_client::{FailedWrite, GoClient, GoClients, WRITE_TIMEOUT};
 use self::grpc::Connection;
-pub use self::probes::{Endpoint, Responses};
+pub use self::probes::{Endpoint, PROBE_TIMEOUT, Responses};
 use self::record::Record;
 use crate::cluster::{CLIENT_PORT, Cluster};
 use crate::machine::clock::{self, seconds_between};

@@ -12,11 +12,13 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::timeout;
 
 use super::grpc::{Connection, DEFAULT_WINDOW_BYTES};
+use super::optional::auth;
 use super::{MACHINE, Shared, keys};
+use crate::machine::clock;
 use crate::machine::network::MachineId;
 
 /// A health check or a write that takes longer has failed.
-const PROBE_TIMEOUT: Duration = Duration::from_secs(6);
+pub const PROBE_TIMEOUT: Duration = Duration::from_secs(6);
 
 /// How long `/livez` may take, also on a member that gets little CPU time.
 const LIVENESS_TIMEOUT: Duration = Duration::from_secs(2);
@@ -34,6 +36,8 @@ pub struct Responses {
     pub readiness: [(&'static str, Result<()>); 4],
     pub liveness: Result<()>,
     pub write: Result<()>,
+    /// The changes of users and roles that were acknowledged while the write was in flight, if the write timed out.
+    pub auth_changes_until_timeout: Option<u64>,
     pub serializable_read: Result<()>,
 }
 
@@ -95,13 +99,20 @@ impl Endpoint {
 /// Sends all requests at once.
 pub async fn probe(shared: Rc<Shared>, endpoint: Endpoint) -> Responses {
     let put = async |request: &PutRequest| endpoint.call(&shared, "KV/Put", request).await;
+    let timed_write = async {
+        let (began_at, changes_before) = (clock::now(), auth::changes_acknowledged());
+        let outcome = keys::put_new_key(&shared, put).await;
+        let has_timed_out =
+            outcome.is_err() && clock::now() - began_at + clock::TICK >= PROBE_TIMEOUT;
+        (outcome, has_timed_out.then(|| auth::changes_acknowledged() - changes_before))
+    };
     let (readyz, health, grpc_health, endpoint_health, liveness, write, serializable_read) = tokio::join!(
         endpoint.get(&shared, "/readyz", PROBE_TIMEOUT),
         endpoint.get(&shared, "/health", PROBE_TIMEOUT),
         endpoint.check_grpc_health(&shared),
         endpoint.read(&shared, "health", false),
         endpoint.get(&shared, "/livez", LIVENESS_TIMEOUT),
-        keys::put_new_key(&shared, put),
+        timed_write,
         endpoint.read(&shared, "none", true),
     );
     let readiness = [
@@ -110,5 +121,6 @@ pub async fn probe(shared: Rc<Shared>, endpoint: Endpoint) -> Responses {
         ("gRPC health", grpc_health),
         ("endpoint health", endpoint_health),
     ];
-    Responses { readiness, liveness, write, serializable_read }
+    let (write, auth_changes_until_timeout) = write;
+    Responses { readiness, liveness, write, auth_changes_until_timeout, serializable_read }
 }
