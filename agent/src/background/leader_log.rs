@@ -83,7 +83,7 @@ mod tests {
             (Some(a), 3, Some(Elected(a))),
             (Some(b), 4, Some(Elected(b))),
         ] {
-            let event = tracker.observe(Leadership { leader, term, is_self: false });
+            let event = tracker.observe(Leadership { leader, term, ..Leadership::default() });
             assert_eq!(event, expected, "{leader:?} in term {term}");
         }
     }

@@ -136,7 +136,7 @@ mod tests {
     const ELECTION_TIMEOUT: Duration = Duration::from_secs(1);
 
     fn view(has_leader: bool, term: u64) -> Leadership {
-        Leadership { leader: has_leader.then_some(MemberId(1)), term, is_self: false }
+        Leadership { leader: has_leader.then_some(MemberId(1)), term, ..Leadership::default() }
     }
 
     /// Seconds until a call ends that began under the leader of term 1. The changes come half a second apart, and

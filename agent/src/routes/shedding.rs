@@ -46,17 +46,17 @@ pub async fn steer(
     {
         return refusal();
     }
-    // Marked before `serve` is first polled. A command goes only to a leader that this channel has named.
-    let mut leadership = member.node.leadership();
-    let is_leaderless = leadership.borrow_and_update().leader.is_none();
+    // Read before `serve` is first polled. A command goes only to a leader that this channel has named.
+    let leadership = member.node.leadership();
+    let at_arrival = *leadership.borrow();
     let refused_after_wait = async {
-        if is_leaderless
+        if at_arrival.leader.is_none()
             && admission::is_one_step(method)
             && let Some(wait) = leader_wait(member, caller.headers)
         {
             tokio::time::sleep(wait).await;
             caller.connection.steering.trials_end().await;
-            let has_had_no_leader = matches!(leadership.has_changed(), Ok(false));
+            let has_had_no_leader = leadership.borrow().leaders_named == at_arrival.leaders_named;
             if has_had_no_leader
                 && caller.connection.steering.refuses_after_wait(call, caller.headers)
             {

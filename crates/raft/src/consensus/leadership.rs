@@ -33,6 +33,22 @@ pub struct Leadership {
     pub term: u64,
     /// Whether this member is the leader.
     pub is_self: bool,
+    /// How often `leader` has changed to a member. A subscriber can miss a value, but not a rise of this count.
+    pub leaders_named: u64,
+}
+
+impl Leadership {
+    /// The view that follows this one.
+    fn next(self, leader: Option<MemberId>, term: u64, is_self: bool) -> Self {
+        let is_named = leader.is_some() && leader != self.leader;
+        Self {
+            leader,
+            // openraft reports term 0 until its core has started.
+            term: term.max(self.term),
+            is_self,
+            leaders_named: self.leaders_named + u64::from(is_named),
+        }
+    }
 }
 
 /// Since when this member has been the leader. A process that was suspended or starved of CPU hears from no peer
@@ -170,17 +186,11 @@ pub(crate) async fn observe(shared: Arc<Shared>, leadership: watch::Sender<Leade
             let alone = is_self && membership.nodes().count() == 1;
             let is_only_voter = is_self && membership.voter_ids().eq([shared.local.member]);
             let contact_left = shared.leader_contact_left(is_self);
-            let current = Leadership {
-                // A single voter always has a quorum, even if a learner never connects.
-                leader: if is_only_voter || contact_left.is_some() { leader } else { None },
-                // openraft reports term 0 until its core has started.
-                term: now.vote.leader_id().term.max(leadership.borrow().term),
-                is_self,
-            };
+            // A single voter always has a quorum, even if a learner never connects.
+            let leader = if is_only_voter || contact_left.is_some() { leader } else { None };
             leadership.send_if_modified(|known| {
-                let changed = *known != current;
-                *known = current;
-                changed
+                let current = known.next(leader, now.vote.leader_id().term, is_self);
+                std::mem::replace(known, current) != current
             });
             let next_look_in = if alone { FOREVER } else { 3 * shared.election_timeout / 2 };
             shared.leading.lock().note(Instant::now(), is_self, next_look_in);
@@ -229,6 +239,26 @@ impl Shared {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_naming_a_leader_is_counted() {
+        let (a, b) = (Some(MemberId(1)), Some(MemberId(2)));
+        let steps = [
+            ("elected", a, 2, true, 1),
+            ("no quorum responds", None, 2, true, 1),
+            ("the quorum is back in the same term", a, 2, true, 2),
+            ("unchanged", a, 2, true, 2),
+            ("no quorum responds", None, 2, true, 2),
+            ("deposed by a candidate", None, 3, false, 2),
+            ("another member leads", b, 3, false, 3),
+            ("leadership is transferred", a, 4, true, 4),
+        ];
+        let mut view = Leadership::default();
+        for (step, leader, term, is_self, leaders_named) in steps {
+            view = view.next(leader, term, is_self);
+            assert_eq!(view, Leadership { leader, term, is_self, leaders_named }, "{step}");
+        }
+    }
 
     #[test]
     fn suspension_restarts_the_leaders_tenure() {
