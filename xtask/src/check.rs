@@ -1,5 +1,5 @@
-//! The quick check of a change: lint, then the in-process tests of the changed crates and their
-//! dependants. It builds no package, installs no tool and needs no root.
+//! The quick check of a change: lint, the in-process tests of the changed crates and their dependants, and the
+//! simulator if it is among them. It builds no package, installs no tool and needs no root.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -8,9 +8,9 @@ use std::process::{Command, ExitCode};
 use anyhow::Result;
 use clap::Args;
 
-use crate::step::{self, cargo, has_cargo, must, root};
+use crate::step::{cargo, has_cargo, must, root};
 use crate::workspace::{self, Package, Workspace};
-use crate::{lint, test};
+use crate::{lint, sim, test};
 
 /// The name of the test binaries whose suites start processes.
 const PROCESS_SUITES: &str = "suites";
@@ -49,13 +49,21 @@ pub(crate) fn run(options: &Options) -> Result<ExitCode> {
         eprintln!("no tests run: no file has changed; use --since COMMIT or --all");
         return Ok(ExitCode::SUCCESS);
     }
+    test_in_process(&selected)?;
+    if selected.iter().any(|package| package.name == sim::PACKAGE) {
+        sim::check()?;
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+fn test_in_process(selected: &[&Package]) -> Result<()> {
     let has_clippy = lint::is_installed("clippy", "rustup component add clippy");
     // With one selection of packages for every run, cargo resolves the same features and compiles only what changed.
     must(&mut incremental(has_clippy, &["build", "--workspace", "--all-targets"]))?;
     if has_cargo("nextest") {
         let mut command = incremental(has_clippy, &["nextest", "run", "--workspace", "--tests"]);
-        command.args(["--config", test::RUNNER, "--no-tests=warn", "-E", &filter(&selected)]);
-        return step::run(command.args(["--test-threads", TEST_THREADS]));
+        command.args(["--config", test::RUNNER, "--no-tests=warn", "-E", &filter(selected)]);
+        return must(command.args(["--test-threads", TEST_THREADS]));
     }
     for package in selected {
         let mut command = incremental(has_clippy, &["test", "--package", &package.name]);
@@ -65,7 +73,7 @@ pub(crate) fn run(options: &Options) -> Result<ExitCode> {
         let in_process = targets(package, "test").filter(|name| *name != PROCESS_SUITES);
         must(command.args(in_process.flat_map(|name| ["--test", name])))?;
     }
-    Ok(ExitCode::SUCCESS)
+    Ok(())
 }
 
 /// A cargo command that compiles the workspace's crates incrementally and through clippy, so that linting needs no pass
@@ -145,6 +153,8 @@ mod tests {
         for name in ["quorate-store", "quorate-storage", "quorate-raft", "quorate", "quorate-ctl"] {
             assert!(of_store.contains(name), "{name} is not in {of_store:?}");
         }
+        assert!(of_store.contains(sim::PACKAGE));
+        assert!(!names(&["ctl/src/main.rs"]).contains(sim::PACKAGE));
         assert!(!of_store.contains("quorate-api") && !of_store.contains("quorate-juju"));
         assert_eq!(names(&["tests/model/src/lib.rs"]), ["quorate-model"].into());
         assert!(names(&["docs/reference/flags.md"]).is_superset(&READ_OTHER_FILES.into()));

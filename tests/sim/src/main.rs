@@ -7,7 +7,7 @@
 //! | `setup`, `backup_store`, `pod`, `server`, `cluster` | members, and what starts them |
 //! | `state`, `health`, `excuse`, `damage`, `operator`, `faults`, `availability`, `intact_disks`, `late_leases`, `progress`, `restrictions`, `clients`, `service`, `rules` | what is done to a cluster, and what must hold |
 //! | `simulation`, `log_workload`, `random_run`, `scenarios` | one run |
-//! | `report`, `spin`, `batch` | one process for each run |
+//! | `report`, `spin`, `batch`, `script_batch` | one process for each run |
 
 mod availability;
 mod backup_store;
@@ -33,6 +33,7 @@ mod report;
 mod restrictions;
 mod rules;
 mod scenarios;
+mod script_batch;
 mod server;
 mod service;
 mod setup;
@@ -67,6 +68,9 @@ struct Options {
     /// Run a scripted scenario; the seed chooses only its timing.
     #[arg(long, value_name = "NAME", conflicts_with_all = ["seeds", "minutes"], value_parser = clap::builder::PossibleValuesParser::new(scenarios::names()))]
     scenario: Option<String>,
+    /// Run every scripted scenario.
+    #[arg(long, conflicts_with_all = ["seed", "seeds", "minutes", "scenario", "harsh", "verbose"])]
+    all_scenarios: bool,
     /// Print the names of the scenarios.
     #[arg(long, exclusive = true)]
     list: bool,
@@ -92,9 +96,6 @@ struct Options {
 
 const SEEDS_DEFAULT: u64 = 200;
 
-/// Without `--seed`, a script is tried with this many seeds until one leads to its situation.
-const SCRIPT_SEEDS_MAX: u64 = 8;
-
 fn main() -> Result<ExitCode> {
     let options = Options::parse();
     let seed = options.seed.unwrap_or_default();
@@ -113,6 +114,14 @@ fn main() -> Result<ExitCode> {
     if options.list {
         scenarios::names().for_each(|name| println!("{name}"));
         return Ok(ExitCode::SUCCESS);
+    }
+    if options.all_scenarios {
+        let jobs = options.jobs.map_or_else(host::processors, usize::from);
+        return Ok(if script_batch::run_all(jobs)? {
+            ExitCode::SUCCESS
+        } else {
+            ExitCode::FAILURE
+        });
     }
     let is_single = options.seed.is_some() || options.scenario.is_some() || options.verbose;
     let has_passed = match (options.seeds, options.minutes) {
@@ -142,8 +151,7 @@ fn run_one(seed: u64, options: &Options) -> Result<bool> {
     args.extend(options.verbose.then(|| "--verbose".to_owned()));
     args.extend(options.spin.then(|| "--spin".to_owned()));
     let report = batch::run_child(&args)?;
-    let is_missed = report.failure.as_ref().is_some_and(|it| it.contains(scenarios::NOT_REACHED));
-    if is_missed && options.seed.is_none() && seed + 1 < SCRIPT_SEEDS_MAX {
+    if options.seed.is_none() && script_batch::needs_next_seed(seed, &report) {
         return run_one(seed + 1, options);
     }
     batch::print_failure(&format!("seed {seed}"), &replay, &report);
