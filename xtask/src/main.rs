@@ -75,17 +75,6 @@ enum Command {
         after_help = "Examples:\n  cargo xtask mutants\n  cargo xtask mutants watch --seeds 50 --no-tests"
     )]
     Mutants(mutants::Options),
-    /// Run the simulator, and list the rejecting branches of raft, the store and the services that no seed reaches.
-    ///
-    /// Uses the build of `cargo xtask mutants`, with every mutant off.
-    #[command(
-        after_help = "Examples:\n  cargo xtask guards\n  cargo xtask guards --harsh --seeds 50"
-    )]
-    Guards {
-        /// Passed to the simulator.
-        #[arg(allow_hyphen_values = true, trailing_var_arg = true)]
-        args: Vec<String>,
-    },
     /// Fuzz the parsers with libFuzzer. Needs cargo-fuzz and a C++ compiler.
     ///
     /// Inputs that reach new code collect in fuzz/corpus, and a failing one is saved in fuzz/artifacts.
@@ -149,7 +138,6 @@ fn main() -> ExitCode {
         Command::Scenarios(options) => scenarios::run(&options),
         Command::Sim { args } => sim::run(&args),
         Command::Mutants(options) => mutants::run(&options),
-        Command::Guards { args } => mutants::count_guards(&args),
         Command::Fuzz(options) => fuzz::run(&options),
         Command::Lint => lint::run(),
         Command::Bench { args } => bench::run(&args),

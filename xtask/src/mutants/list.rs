@@ -2,14 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
-use std::ops::Range;
 
 use anyhow::{Context, Result, ensure};
 use serde::Deserialize;
 
-use super::guards::{self, Guard};
 use crate::step::root;
-use crate::workspace::git;
 
 const DIRECTORY: &str = "tests/mutants";
 
@@ -45,7 +42,7 @@ struct Edit<'a> {
 impl Mutant {
     /// The directory of the mutated crate, relative to the workspace.
     pub(super) fn crate_directory(&self) -> &str {
-        crate_directory(&self.file)
+        self.file.split_once("/src/").map_or("", |(directory, _)| directory)
     }
 
     /// The crate's top-level module that contains the mutated file.
@@ -83,60 +80,35 @@ pub(super) fn read() -> Result<Vec<Mutant>> {
     Ok(mutants)
 }
 
-/// Every guard, by its file.
-pub(super) fn read_guards() -> Result<BTreeMap<String, Vec<Guard>>> {
-    let mut found = BTreeMap::new();
-    for file in git(&["ls-files", "-z"])?.split_terminator('\0') {
-        if guards::has_guards(file) && root().join(file).is_file() {
-            let text = fs::read_to_string(root().join(file))
-                .with_context(|| format!("cannot read {file}"))?;
-            found.insert(file.to_owned(), guards::find(file, &text));
-        }
-    }
-    Ok(found)
-}
-
 /// The text of each file that differs in the mutated copy, by its path in the workspace.
 pub(super) fn mutated_files(mutants: &[Mutant]) -> Result<BTreeMap<String, String>> {
     let (spawner, original) = SIMULATOR_SPAWN;
-    let variables = [VARIABLE, guards::VARIABLE];
-    let replacement = format!(
-        "ORIGINAL.envs(std::env::vars_os().filter(|(name, _)| {variables:?}.iter().any(|it| name == it)))"
-    );
+    let replacement =
+        format!("ORIGINAL.envs(std::env::vars_os().filter(|(name, _)| name == {VARIABLE:?}))");
     let mut edits = BTreeMap::from([(spawner.to_owned(), vec![Edit { original, replacement }])]);
-    let guards = read_guards()?;
     let mut crate_roots = BTreeSet::new();
-    for file in mutants.iter().map(|mutant| &mutant.file).chain(guards.keys()) {
-        let crate_root = format!("{}/src/lib.rs", crate_directory(file));
-        edits.entry(file.clone()).or_default();
+    for mutant in mutants {
+        let crate_root = format!("{}/src/lib.rs", mutant.crate_directory());
+        edits.entry(mutant.file.clone()).or_default().push(mutant.edit());
         edits.entry(crate_root.clone()).or_default();
         crate_roots.insert(crate_root);
-    }
-    for mutant in mutants {
-        edits.entry(mutant.file.clone()).or_default().push(mutant.edit());
     }
     let mut files = BTreeMap::new();
     for (file, edits) in edits {
         let text = fs::read_to_string(root().join(&file)).map_err(anyhow::Error::from);
-        let guards = guards.get(&file).map_or(&[][..], Vec::as_slice);
         let mut text = text
-            .and_then(|text| apply(&text, &edits, guards))
+            .and_then(|text| apply(&text, &edits))
             .with_context(|| format!("cannot mutate {file}; update its mutants in {DIRECTORY}"))?;
         if crate_roots.contains(&file) {
             text.push_str(&switch_function());
-            text.push_str(&guards::recording_function());
         }
         files.insert(file, text);
     }
     Ok(files)
 }
 
-fn crate_directory(file: &str) -> &str {
-    file.split_once("/src/").map_or("", |(directory, _)| directory)
-}
-
 /// Every original is looked up in the unchanged text, so the order of the edits does not matter.
-fn apply(text: &str, edits: &[Edit<'_>], guards: &[Guard]) -> Result<String> {
+fn apply(text: &str, edits: &[Edit<'_>]) -> Result<String> {
     let mut by_offset = Vec::new();
     for edit in edits {
         let offsets: Vec<usize> = text.match_indices(edit.original).map(|(at, _)| at).collect();
@@ -147,25 +119,11 @@ fn apply(text: &str, edits: &[Edit<'_>], guards: &[Guard]) -> Result<String> {
     let (mut mutated, mut copied) = (String::new(), 0_usize);
     for (at, edit) in by_offset {
         ensure!(at >= copied, "`{}` overlaps the text of another mutant", edit.original);
-        mutated.push_str(&with_recordings(text, copied..at, guards));
+        mutated.push_str(&text[copied..at]);
+        mutated.push_str(&edit.replacement.replace("ORIGINAL", edit.original));
         copied = at + edit.original.len();
-        let original = with_recordings(text, at..copied, guards);
-        mutated.push_str(&edit.replacement.replace("ORIGINAL", &original));
     }
-    mutated.push_str(&with_recordings(text, copied..text.len(), guards));
-    Ok(mutated)
-}
-
-/// A part of `text`, in which each guard records that it is reached.
-fn with_recordings(text: &str, part: Range<usize>, guards: &[Guard]) -> String {
-    let (mut recorded, mut copied) = (String::new(), part.start);
-    let is_within = |guard: &&Guard| part.start <= guard.span.start && guard.span.end <= part.end;
-    for guard in guards.iter().filter(is_within) {
-        recorded.push_str(&text[copied..guard.span.start]);
-        recorded.push_str(&guard.recording);
-        copied = guard.span.end;
-    }
-    recorded + &text[copied..part.end]
+    Ok(mutated + &text[copied..])
 }
 
 fn switch_function() -> String {
@@ -203,7 +161,7 @@ mod tests {
         let edited = |originals: &[&'static str]| {
             let edit = |original| Edit { original, replacement: "a".to_owned() };
             let edits: Vec<Edit<'_>> = originals.iter().copied().map(edit).collect();
-            apply("a b c c", &edits, &[]).map_err(|error| error.to_string())
+            apply("a b c c", &edits).map_err(|error| error.to_string())
         };
         assert_eq!(edited(&["b", "a "]).unwrap(), "aa c c");
         assert_eq!(edited(&["c"]).unwrap_err(), "`c` occurs 2 times, not once");

@@ -1,17 +1,14 @@
 //! `cargo xtask mutants`: measures which deliberate faults the simulator and the in-process tests find. A build for each
-//! mutant would take minutes, so one build contains all of them, and an environment variable switches them on. The same
-//! build records the guards that a run reaches, for `cargo xtask guards`.
+//! mutant would take minutes, so one build contains all of them, and an environment variable switches them on.
 
 mod copy;
 mod groups;
-mod guards;
 mod in_process;
 mod list;
 mod simulator;
 
-use std::collections::BTreeSet;
 use std::fmt;
-use std::process::{Command, ExitCode};
+use std::process::ExitCode;
 use std::sync::Mutex;
 use std::time::Instant;
 
@@ -22,7 +19,7 @@ use self::copy::MutatedCopy;
 use self::in_process::InProcessTests;
 use self::list::Mutant;
 use self::simulator::Simulator;
-use crate::step::{self, has_cargo};
+use crate::step::has_cargo;
 
 /// The value of the switch that leaves every mutant off.
 const NO_MUTANT: &str = "";
@@ -88,23 +85,6 @@ pub(crate) fn run(options: &Options) -> Result<ExitCode> {
         })?;
     }
     Ok(report(&verdicts, options))
-}
-
-/// Runs the simulator with `args` and no mutant, then lists the guards that no run has reached.
-pub(crate) fn count_guards(args: &[String]) -> Result<ExitCode> {
-    let copy = MutatedCopy::update(&list::mutated_files(&list::read()?)?)?;
-    let record = tempfile::NamedTempFile::new()?;
-    let mut simulator = Command::new(copy.build_simulator()?);
-    let exit_code = step::run(simulator.args(args).env(guards::VARIABLE, record.path()))?;
-    let record = std::fs::read_to_string(record.path())?;
-    let reached: BTreeSet<&str> = record.lines().collect();
-    let all: Vec<_> = list::read_guards()?.into_values().flatten().collect();
-    println!("\nGuards that no run has reached:");
-    for guard in all.iter().filter(|guard| !reached.contains(guard.place.as_str())) {
-        println!("{}  {}", guard.place, guard.line);
-    }
-    println!("\nReached {} of {} guards", reached.len(), all.len());
-    Ok(exit_code)
 }
 
 fn select<'a>(mutants: &'a [Mutant], names: &[String]) -> Result<Vec<&'a Mutant>> {
