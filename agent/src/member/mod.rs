@@ -87,6 +87,8 @@ pub struct Member {
     pub metrics: Arc<Metrics>,
     /// The storage quota.
     pub quota: Quota,
+    /// The writes that the voters' disks have yet to store.
+    admitted_bytes: quorum_space::AdmittedBytes,
     /// Keeps history from filling the quota.
     pub quota_compaction: QuotaCompaction,
     /// The writes in flight to limited prefixes, and their refusals.
@@ -164,6 +166,7 @@ impl Member {
         Self {
             store: node.store().clone(),
             quota: Quota::new(limits.quota_bytes),
+            admitted_bytes: quorum_space::AdmittedBytes::default(),
             quota_compaction: QuotaCompaction::new(None, AutoCompaction::Off),
             prefix_limits: prefix_limits::PrefixLimits::default(),
             fairness: Arc::default(),

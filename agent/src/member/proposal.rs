@@ -57,7 +57,7 @@ impl Member {
     /// and its permissions are rechecked.
     ///
     /// # Errors
-    /// Those of the fair queue, [`prefix_limits::admit`] and [`quota::admit`],
+    /// Those of the fair queue, [`prefix_limits::admit`] and `quota::admit`,
     /// the error from applying the command, and those of a proposal.
     pub fn propose(
         &self,
@@ -90,7 +90,7 @@ impl Member {
         mut command: Command,
     ) -> Outcome {
         let _reservation = prefix_limits::admit(self, command.op()).await?;
-        quota::admit(self, command.op()).await?;
+        let _disk_space = quota::admit(self, command.op()).await?;
         if let (Some(trail), Op::LeaseRevoke(leases)) = (access.trail(), command.op()) {
             self.store.read(|store| trail.revoking(store, leases));
         }

@@ -10,6 +10,7 @@ use health::QuotaUsage;
 use store::Op;
 use store::v2::Write;
 
+use crate::member::quorum_space::Reservation;
 use crate::member::{Member, quorum_space, quota_compaction};
 use crate::metrics::request_stages::{self, Stage};
 
@@ -124,17 +125,21 @@ impl Quota {
     }
 }
 
-/// Admits a command according to the bytes that it may add. A command that adds none always passes.
+/// Admits a command according to the bytes that it may add. A command that adds none always passes. The caller keeps
+/// the reservation until the command is applied.
 ///
 /// # Errors
 /// `RequestTooLarge` beyond [`COPIED_BYTES_MAX`]. `NoSpace` while the alarm is on, when the disk is full, when no quorum has
 /// disk space, and when the write would cross the quota; the last raises the alarm for the whole cluster.
 /// `TooManyRequests` while the deletion of compacted rows stays far behind.
-/// Those of [`quota_compaction::run`] if the write has to wait for a compaction.
-pub async fn admit(member: &Member, op: &Op) -> Result<(), Error> {
+/// Those of [`quorum_space::reserve`], and of [`quota_compaction::run`] if the write has to wait for a compaction.
+pub(super) async fn admit<'a>(
+    member: &'a Member,
+    op: &Op,
+) -> Result<Option<Reservation<'a>>, Error> {
     let cost = cost(member, op)?;
     if cost == 0 {
-        return Ok(());
+        return Ok(None);
     }
     if !member.disk_has_space() {
         // Log now, not at the next periodic check: the operator will look for the cause of this error.
@@ -145,9 +150,7 @@ pub async fn admit(member: &Member, op: &Op) -> Result<(), Error> {
             return Err(Error::NoSpace);
         }
     }
-    if !quorum_space::is_available(member) {
-        return Err(Error::NoSpace);
-    }
+    let reservation = quorum_space::reserve(member, cost).await?;
     if is_deletion_behind(member) {
         Box::pin(wait_for_deletion(member)).await?;
     }
@@ -176,7 +179,7 @@ pub async fn admit(member: &Member, op: &Op) -> Result<(), Error> {
         );
     }
     if !member.quota.would_overflow(in_use, cost) {
-        return Ok(());
+        return Ok(Some(reservation));
     }
     request_stages::passed(Stage::Checks);
     Box::pin(raise(member)).await;

@@ -74,7 +74,7 @@ async fn monitor_peer(shared: Arc<Shared>, id: u64) -> u64 {
             None => shared.peer_progress.record_silence(id),
         }
         if let Some(applied) = applied {
-            shared.service.peers.record(id, applied, payload);
+            shared.service.peers.record(id, applied, payload, shared.log_end());
             shared.local.path(id).check_quiet(asked_at, shared.election_timeout);
         }
         if answers {

@@ -397,8 +397,10 @@ impl Session {
                 let applied = self.shared.local.machine.applied_index().unwrap_or_default();
                 let (condition, log_speed) =
                     (self.shared.condition(), self.shared.service.log_speed());
+                let headroom = self.shared.headroom_bytes().to_bytes();
                 let response =
-                    [applied.to_bytes(), condition.to_bytes(), log_speed.to_bytes()].concat();
+                    [applied.to_bytes(), condition.to_bytes(), log_speed.to_bytes(), headroom]
+                        .concat();
                 let reply = Frame::new(Kind::Reply, frame.number, response.into());
                 self.replies.send(reply).await.map_err(|_| io::ErrorKind::BrokenPipe.into())
             }

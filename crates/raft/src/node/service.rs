@@ -31,6 +31,12 @@ impl Node {
         self.shared.has_disk_space()
     }
 
+    /// Whether the disks of member `id`, which may be this member, can store the entries so far and `further_bytes` more,
+    /// and keep their reserve. A cautious estimate, which the member's next report corrects. True for a release before 0.6.
+    pub fn has_headroom(&self, id: MemberId, further_bytes: u64) -> bool {
+        self.shared.has_headroom(id.0, further_bytes)
+    }
+
     /// Commits an entry that changes nothing through this member, which makes every member write to its disks. A
     /// success stands for one second.
     ///

@@ -374,6 +374,12 @@ impl Log {
         self.0.shared.spares.has_room()
     }
 
+    /// The bytes that the log can certainly still take: the free space as last measured, and the shortest segment.
+    /// Never waits for the disk.
+    pub fn headroom_bytes(&self) -> u64 {
+        self.0.shared.spares.headroom_bytes()
+    }
+
     /// Whether disk space is too low for full-size segments. The caller should then purge all that it can.
     pub fn is_low_on_space(&self) -> bool {
         self.0.shared.spares.is_short()

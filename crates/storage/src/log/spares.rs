@@ -5,6 +5,7 @@ use std::collections::VecDeque;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use host::files::{File, Fs, is_full};
@@ -20,6 +21,8 @@ const SPARES_MAX: u64 = 2;
 /// A spare takes at most this fraction of the free disk space, because the database needs space too. It is never
 /// shortened below the size of a first segment.
 const FREE_SPACE_DIVISOR: u64 = 4;
+/// While the log is written, the free space is measured this often, because other files use the disk too.
+const MEASURE_INTERVAL: Duration = Duration::from_millis(100);
 /// One step of zero-writing, bytes.
 const FILL_STEP_BYTES: usize = 256 << 10;
 /// Pause before the next attempt while the disk is full.
@@ -45,6 +48,9 @@ pub(super) struct Spares {
     directory: PathBuf,
     /// Size of a full segment, bytes.
     segment_bytes: u64,
+    /// Free disk space at the last measurement, for callers that must not wait for the disk.
+    free_bytes: AtomicU64,
+    measured_at: Mutex<host::Instant>,
     on_short: Option<LowSpaceObserver>,
 }
 
@@ -129,6 +135,8 @@ impl Spares {
             state: Mutex::new(state),
             work: Condvar::default(),
             ready: Condvar::default(),
+            free_bytes: AtomicU64::new(fs.free_bytes(directory)),
+            measured_at: Mutex::new(host::Instant::now()),
             fs,
             directory: directory.to_owned(),
             segment_bytes,
@@ -218,6 +226,20 @@ impl Spares {
     pub fn has_room(&self) -> bool {
         let state = self.state.lock();
         !state.disk_full && !state.is_stalled
+    }
+
+    /// See [`super::Log::headroom_bytes`].
+    pub fn headroom_bytes(&self) -> u64 {
+        let segment_bytes_min = FIRST_SEGMENT_BYTES.min(self.segment_bytes);
+        self.free_bytes.load(Ordering::Relaxed).saturating_add(segment_bytes_min)
+    }
+
+    /// Measures the free space, unless that was done within [`MEASURE_INTERVAL`] before `now`.
+    pub fn refresh_free_space(&self, now: host::Instant) {
+        let measured_at = *self.measured_at.lock();
+        if now >= measured_at + MEASURE_INTERVAL {
+            self.measure_free_space();
+        }
     }
 
     /// Whether low disk space made the last spare shorter than wanted, or prevented it.
@@ -391,7 +413,13 @@ impl Spares {
         }
     }
 
+    fn measure_free_space(&self) {
+        *self.measured_at.lock() = host::Instant::now();
+        self.free_bytes.store(self.fs.free_bytes(&self.directory), Ordering::Relaxed);
+    }
+
     fn add(&self, spare: Spare) {
+        self.measure_free_space();
         let mut state = self.state.lock();
         // A spare that is shorter than wanted is good enough until the next spare is requested.
         state.wanted = state.wanted.min(spare.capacity).max(state.needed);

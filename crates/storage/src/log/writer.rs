@@ -394,6 +394,7 @@ impl Writer {
         if let Some(observer) = &self.sync_observer {
             observer(took);
         }
+        self.shared.spares.refresh_free_space(begin);
         self.blocks.advance(&self.buffer);
         self.active.written += self.buffer.len() as u64;
         // After a long batch, the next one is likely to be long too, and would have to fault the memory in again.

@@ -4,6 +4,7 @@
 //! something is written to it, so a health check also calls the functions in [`checks`].
 
 mod checks;
+mod headroom;
 mod peers;
 #[cfg(test)]
 mod tests;
@@ -17,6 +18,7 @@ use transport::shedding::Shedding;
 
 use self::checks::Checks;
 pub(crate) use self::checks::commit_when_asked;
+use self::headroom::LogEnd;
 pub(crate) use self::peers::PeerReports;
 use crate::consensus::{Shared, sampler};
 use crate::model::condition::thresholds::Thresholds;
@@ -64,6 +66,28 @@ impl Shared {
     /// Whether the raft log and the database can grow.
     pub(crate) fn has_disk_space(&self) -> bool {
         sampler::has_disk_space(&self.log, &self.local)
+    }
+
+    /// The bytes of entries that this member's disks can store; see [`headroom`].
+    pub(crate) fn headroom_bytes(&self) -> u64 {
+        let database_bytes = self.local.machine.backend.headroom_bytes();
+        headroom::entry_bytes(self.log.headroom_bytes(), database_bytes)
+    }
+
+    /// Whether `member` has the headroom for this member's raft log and `further_bytes` of entries.
+    pub(crate) fn has_headroom(&self, member: u64, further_bytes: u64) -> bool {
+        if member == self.local.member {
+            return further_bytes <= self.headroom_bytes();
+        }
+        let appended_bytes = self.write_progress.appended_bytes() + further_bytes;
+        self.service.peers.headroom_covers(member, appended_bytes)
+    }
+
+    /// Where this member's raft log ends now.
+    pub(crate) fn log_end(&self) -> LogEnd {
+        let appended_bytes = self.write_progress.appended_bytes();
+        let (_, last) = self.log.state();
+        LogEnd { index: last.map_or(0, |position| position.index), appended_bytes }
     }
 
     /// A peer's recent report; `None` if the peer is silent or its release reports no condition.

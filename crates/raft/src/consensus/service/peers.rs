@@ -7,6 +7,7 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
+use super::headroom::{LogEnd, PeerHeadroom};
 use crate::model::codec::Wire;
 use crate::model::condition::sample::{Peer, PeerState, Report};
 use crate::model::condition::{Condition, LogSpeed};
@@ -15,26 +16,35 @@ use crate::peer::LocalMember;
 /// The latest report of each peer.
 pub(crate) struct PeerReports {
     reports: Mutex<BTreeMap<u64, Report>>,
+    headrooms: Mutex<BTreeMap<u64, PeerHeadroom>>,
     /// The time without a response after which a peer is silent.
     silent_after: Duration,
 }
 
 impl PeerReports {
     pub(super) fn new(silent_after: Duration) -> Self {
-        Self { reports: Mutex::default(), silent_after }
+        Self { reports: Mutex::default(), headrooms: Mutex::default(), silent_after }
     }
 
     /// Records an echo response. `rest` is what follows its applied index, of which older releases send less.
-    pub(crate) fn record(&self, peer: u64, applied: u64, mut rest: Bytes) {
+    pub(crate) fn record(&self, peer: u64, applied: u64, mut rest: Bytes, end: LogEnd) {
         let condition = Condition::parse(&mut rest).ok();
         let log_speed = LogSpeed::parse(&mut rest).ok();
         let report = Report { received: Instant::now(), applied, condition, log_speed };
         self.reports.lock().insert(peer, report);
+        let headroom_bytes = u64::parse(&mut rest).ok();
+        self.headrooms.lock().entry(peer).or_default().record(headroom_bytes, applied, end);
     }
 
     /// Forgets a peer that was removed.
     pub(crate) fn forget(&self, peer: u64) {
         self.reports.lock().remove(&peer);
+        self.headrooms.lock().remove(&peer);
+    }
+
+    /// See [`PeerHeadroom::covers`].
+    pub(super) fn headroom_covers(&self, peer: u64, appended_bytes: u64) -> bool {
+        self.headrooms.lock().get(&peer).is_none_or(|headroom| headroom.covers(appended_bytes))
     }
 
     /// A peer's recent report; `None` if the peer is silent or its release reports no condition.

@@ -24,7 +24,7 @@ use super::state::holds::{RemovalPermit, RowHold};
 use super::state::options::BackendOptions;
 use super::state::pending::{Batch, FlushDone, Overlay, Queue, Received, View, WriterRequest};
 use super::state::progress::{ProgressCounters, WriterProgress};
-use super::state::shared::{CorruptionReport, Health, Shared, WriterStatus};
+use super::state::shared::{CorruptionReport, Health, RESERVE_BYTES_MIN, Shared, WriterStatus};
 use super::writer::Writer;
 use super::{files, schema};
 use crate::position::LogPosition;
@@ -33,6 +33,10 @@ use verify::Verification;
 /// With more free space than this, the disk can hold the whole queue twice: in the write-ahead file and the
 /// database.
 const WAITING_MATTERS_BYTES: u64 = 128 << 20;
+
+/// The part of the reserve that counts as headroom. Without it, writes would slow to a trickle just before the disk is
+/// reported as full.
+const RESERVE_BYTES_LENT: u64 = RESERVE_BYTES_MIN / 4;
 
 /// The database; cloning shares it. Also the [`store::History`] of the store.
 #[derive(Clone)]
@@ -238,6 +242,18 @@ impl Backend {
             return Health::DiskFull;
         }
         health
+    }
+
+    /// The disk space that further batches may take while most of the reserve for deletions remains. Never waits for
+    /// the disk.
+    pub fn headroom_bytes(&self) -> u64 {
+        let shared = &self.0.shared;
+        let free_bytes = shared.free_space_bytes.load(Ordering::Relaxed);
+        let mut kept_bytes = shared.reserve_bytes() - RESERVE_BYTES_LENT;
+        if free_bytes < WAITING_MATTERS_BYTES {
+            kept_bytes += 2 * shared.queue.waiting().bytes as u64;
+        }
+        free_bytes.saturating_sub(kept_bytes)
     }
 
     /// How far the writer has come, for detecting a stalled disk.
