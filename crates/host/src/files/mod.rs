@@ -4,6 +4,7 @@
 mod disk;
 
 use std::io;
+use std::os::fd::RawFd;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -27,12 +28,13 @@ pub fn free_bytes(directory: &Path) -> u64 {
     }
 }
 
-/// Lets a simulated disk reject a `file` that SQLite has grown. A real disk has failed the write itself.
+/// Lets a simulated disk reject a write that SQLite is about to make to `file`, up to the offset `end`. A real disk
+/// fails the write itself.
 ///
 /// # Errors
 /// `StorageFull`, only in the simulator.
-pub fn check_fits(file: &Path) -> io::Result<()> {
-    simulation::current().map_or(Ok(()), |host| host.check_fits(file))
+pub fn check_fits(file: RawFd, end: u64) -> io::Result<()> {
+    simulation::current().map_or(Ok(()), |host| host.check_fits(file, end))
 }
 
 /// A directory tree. Names are durable only after [`Fs::sync_dir`].

@@ -18,7 +18,6 @@ pub(crate) struct WriteBehind {
 impl WriteBehind {
     /// Counts bytes that were written to `path`. Blocks if the disk has fallen behind.
     pub fn wrote(&mut self, path: &Path, bytes: usize) -> io::Result<()> {
-        host::files::check_fits(path)?;
         self.unsynced_bytes += bytes;
         if self.unsynced_bytes < SYNC_BYTES {
             return Ok(());

@@ -4,6 +4,7 @@
 //! not synced. Directory changes and the small files, which are replaced and synced in one call, are always durable.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::os::fd::RawFd;
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::{Path, PathBuf};
@@ -185,9 +186,16 @@ impl Disk {
         self.0.lock().size.take().is_some()
     }
 
-    /// Fails if a new database, which SQLite has written itself, leaves no free space.
-    pub fn check_fits(&self, database: &Path) -> io::Result<()> {
-        self.check_growth(database, 1)
+    /// Fails if SQLite's write up to the offset `end` needs more than the free space.
+    pub fn check_fits(&self, file: RawFd, end: u64) -> io::Result<()> {
+        if !self.has_size() && !self.0.lock().database.is_full {
+            return Ok(());
+        }
+        let link = PathBuf::from(format!("/proc/self/fd/{file}"));
+        match end.saturating_sub(fs::metadata(&link)?.len()) {
+            0 => Ok(()),
+            bytes => self.check_growth(&fs::read_link(link)?, bytes),
+        }
     }
 
     fn check_growth(&self, file: &Path, bytes: u64) -> io::Result<()> {

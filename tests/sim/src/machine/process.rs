@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::io;
 use std::net::SocketAddr;
 use std::ops::RangeInclusive;
-use std::path::Path;
+use std::os::fd::RawFd;
 use std::process::{Command, Output};
 use std::rc::Rc;
 use std::sync::Arc;
@@ -143,8 +143,8 @@ impl Host for ProcessHost {
         Arc::new(self.hardware.disk.clone())
     }
 
-    fn check_fits(&self, file: &Path) -> io::Result<()> {
-        self.hardware.disk.check_fits(file)
+    fn check_fits(&self, file: RawFd, end: u64) -> io::Result<()> {
+        self.hardware.disk.check_fits(file, end)
     }
 
     fn run_program(&self, command: &Command) -> io::Result<Output> {

@@ -211,6 +211,7 @@ impl Merger {
         let data = &self.bytes[..];
         #[cfg(test)]
         let data = tests::limit(data)?;
+        host::files::check_fits(self.file, self.end()).map_err(|_| Errno::NOSPC)?;
         // SAFETY: see `MERGER`.
         rustix::io::pwrite(unsafe { BorrowedFd::borrow_raw(self.file) }, data, self.offset)
     }

@@ -6,6 +6,8 @@ use std::ffi::{c_int, c_void};
 use std::mem::transmute;
 use std::sync::OnceLock;
 
+use rustix::io::Errno;
+
 use super::merge::{Merger, with_merger};
 use super::system_calls::{SystemCall, replace, set_errno};
 
@@ -45,6 +47,10 @@ unsafe extern "C" fn pwrite(
         Some(Ok(())) => bytes.cast_signed(),
         Some(Err(cause)) => {
             set_errno(cause);
+            -1
+        }
+        None if host::files::check_fits(file, offset.cast_unsigned() + bytes as u64).is_err() => {
+            set_errno(Errno::NOSPC);
             -1
         }
         None => {
