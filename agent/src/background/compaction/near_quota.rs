@@ -17,8 +17,10 @@ const RETRY: Duration = Duration::from_secs(1);
 pub async fn run(member: Arc<Member>) {
     let Some(start_bytes) = member.quota_compaction.start_bytes() else { return };
     member.applied.set_near_quota_bytes(start_bytes);
+    // Outlasts a failed attempt, whose compaction may have committed and cured an alarm all the same.
+    let mut was_short_of_space = false;
     loop {
-        if !quota_compaction::is_due(&member, 0) {
+        if !was_short_of_space && !quota_compaction::is_due(&member, 0) {
             member.applied.near_quota.notified().await;
             continue;
         }
@@ -26,9 +28,13 @@ pub async fn run(member: Arc<Member>) {
             tokio::time::sleep(RETRY).await;
             continue;
         }
-        if let Err(error) = compact_and_clear_alarms(&member).await {
-            tracing::warn!(%error, "cannot compact history near the quota; retrying");
-            tokio::time::sleep(RETRY).await;
+        was_short_of_space |= !has_space(&member);
+        match compact_and_clear_alarms(&member, was_short_of_space).await {
+            Ok(()) => was_short_of_space = false,
+            Err(error) => {
+                tracing::warn!(%error, "cannot compact history near the quota; retrying");
+                tokio::time::sleep(RETRY).await;
+            }
         }
     }
 }
@@ -39,12 +45,14 @@ fn may_compact(member: &Member) -> bool {
     is_voter && member.is_open() && member.has_leader() && !member.is_corrupt()
 }
 
+fn has_space(member: &Member) -> bool {
+    member.quota.can_clear_alarm(member.store.read(|it| it.bytes_in_use()))
+}
+
 /// Also clears the alarms of other members: one that is down would otherwise keep the whole cluster from writing.
-async fn compact_and_clear_alarms(member: &Member) -> Result<(), Error> {
-    let has_space = || member.quota.can_clear_alarm(member.store.read(|it| it.bytes_in_use()));
-    let had_space = has_space();
+async fn compact_and_clear_alarms(member: &Member, was_short_of_space: bool) -> Result<(), Error> {
     quota_compaction::run(member, 0).await?;
-    if had_space || !has_space() {
+    if !was_short_of_space || !has_space(member) {
         return Ok(());
     }
     for alarm in member.store.read(|store| store.alarms()) {
