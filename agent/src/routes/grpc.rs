@@ -89,8 +89,8 @@ async fn receive(
 ) -> Result<(Bytes, Option<Turn>), Failure> {
     let beginning = read_message::begin(body, member.limits.message_bytes_max()).await?;
     let turn = member.fairness.request_turn(client, beginning.message_bytes()).await?;
-    let is_contended = || turn.is_some() && member.fairness.requests_wait_for_memory();
-    let message = beginning.finish(body, is_contended).await?;
+    let mut upload = member.fairness.upload(turn.as_ref(), body);
+    let message = beginning.finish(&mut upload).await.map_err(|it| upload.explain(it))?;
     // A call that waits for another client could keep its turn for ever.
     Ok((message, if method.waits_for_others() { None } else { turn }))
 }

@@ -10,6 +10,7 @@ use hyper::body::Incoming;
 use hyper::client::conn::http2::{self, SendRequest};
 use hyper_util::rt::{TokioExecutor, TokioIo};
 use prost::Message;
+use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 use transport::backlog;
@@ -127,5 +128,34 @@ async fn client_that_never_reads_does_not_starve_the_others() {
     let read = timeout(DEADLINE, member.get("k")).await.expect("served");
     assert_eq!(read.kvs[0].value, value);
     eventually("the connection is closed", async || sender.is_closed().then_some(())).await;
+    member.running.stop().await;
+}
+
+/// Announces a body of 1.5 MB and sends none of it. Returns once the member waits for that body.
+async fn stall_upload(member: &TestMember, request_line: &str) -> BufReader<TcpStream> {
+    let mut stream = BufReader::new(TcpStream::connect(member.address).await.expect("connected"));
+    let head = format!(
+        "{request_line} HTTP/1.1\r\nhost: member\r\ncontent-type: application/x-www-form-urlencoded\r\n\
+        content-length: 1500000\r\nexpect: 100-continue\r\n\r\n"
+    );
+    stream.write_all(head.as_bytes()).await.expect("sent");
+    let mut line = String::new();
+    timeout(DEADLINE, stream.read_line(&mut line)).await.expect("memory is free").expect("read");
+    assert_eq!(line, "HTTP/1.1 100 Continue\r\n");
+    stream
+}
+
+/// Four such uploads take the memory for requests, so each further one needs an earlier one to end.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn stalled_http_uploads_give_their_memory_to_waiting_requests() {
+    let member = start().await;
+    let mut stalled = Vec::new();
+    for request_line in ["PUT /v2/keys/k", "POST /v3/kv/put"] {
+        for _ in 0..6 {
+            stalled.push(stall_upload(&member, request_line).await);
+        }
+    }
+    member.put("large", &vec![7; 1_000_000]).await.expect("a large write");
+    drop(stalled);
     member.running.stop().await;
 }

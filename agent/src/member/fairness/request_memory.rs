@@ -2,6 +2,7 @@
 
 use api::Error;
 use host::memory::Buffer;
+use transport::rpc::upload::Upload;
 
 use super::queue::{Backlog, Turn};
 use super::{CallerId, Fairness, Size};
@@ -31,9 +32,14 @@ impl Fairness {
         Ok(Some(turn))
     }
 
-    /// Whether any request is waiting in [`Self::request_turn`].
-    pub fn requests_wait_for_memory(&self) -> bool {
-        self.requests.waiting() > 0
+    /// The body of a request that has got `turn`. A body that stalls must not keep other requests waiting.
+    pub fn upload<B>(
+        &self,
+        turn: Option<&Turn>,
+        body: B,
+    ) -> Upload<B, impl Fn() -> bool + use<'_, B>> {
+        let holds_memory = turn.is_some();
+        Upload::new(body, move || holds_memory && self.requests.waiting() > 0)
     }
 }
 

@@ -68,10 +68,12 @@ async fn answer_in_time(
     let timeout = headers::timeout(caller.headers)?;
     let message_bytes_max = member.limits.message_bytes_max();
     let body_bytes = body.size_hint().lower().min(json_bytes_max(message_bytes_max) as u64);
-    let requests = Requests::new(body, call.request, message_bytes_max);
     let answer = async {
         let mut turn = member.fairness.request_turn(&context.client, body_bytes as usize).await?;
-        let request = requests.only().await?;
+        let mut upload = member.fairness.upload(turn.as_ref(), body);
+        let request = Requests::new(&mut upload, call.request, message_bytes_max).only().await;
+        let request = request.map_err(|failure| upload.explain(failure))?;
+        drop(upload);
         if method.waits_for_others() {
             drop(turn.take());
         }

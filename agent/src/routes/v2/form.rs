@@ -1,9 +1,10 @@
 //! The parameters of a v2 request: a form in the body, a query string, or both.
 
+use bytes::Bytes;
 use http::header::CONTENT_TYPE;
 use http::{HeaderMap, Method, Request};
+use http_body::Body;
 use http_body_util::{BodyExt, LengthLimitError, Limited};
-use hyper::body::Incoming;
 
 use super::percent::{self, InvalidEscape, Plus};
 use crate::routes::http::drain_body;
@@ -46,10 +47,10 @@ impl Form {
     ///
     /// # Errors
     /// The error text of Go's HTTP library.
-    pub async fn of(
-        request: &mut Request<Incoming>,
-        value_bytes_max: usize,
-    ) -> Result<Self, FormError> {
+    pub async fn of<B>(request: &mut Request<B>, value_bytes_max: usize) -> Result<Self, FormError>
+    where
+        B: Body<Data = Bytes, Error = Box<dyn std::error::Error + Send + Sync>> + Unpin,
+    {
         let mut form = Self::default();
         if has_form(request.method(), request.headers())? {
             let bytes_max = value_bytes_max * ENCODED_BYTES_MAX + PARAMETERS_BYTES_MAX;

@@ -56,7 +56,7 @@ async fn respond(
     member: &Arc<Member>,
     connection: &Connection,
     context: &mut RequestContext<'_>,
-    mut request: Request<Incoming>,
+    request: Request<Incoming>,
     puts: PutMode,
 ) -> Result<Response<Answer>, Error> {
     let invalid = |error: FormError| wrong(ErrorCode::InvalidForm, &error.to_string());
@@ -64,7 +64,8 @@ async fn respond(
     let is_write = matches!(*request.method(), Method::PUT | Method::POST);
     let body_bytes = if is_write { known_bytes(request.body()) } else { 0 };
     let body_bytes = body_bytes.min(member.limits.request_bytes_max);
-    let _turn = member.fairness.request_turn(&context.client, body_bytes).await?;
+    let turn = member.fairness.request_turn(&context.client, body_bytes).await?;
+    let mut request = request.map(|body| member.fairness.upload(turn.as_ref(), body));
     let form = Form::of(&mut request, member.limits.request_bytes_max).await.map_err(invalid)?;
     let method = request.method();
     let mut parameters = Parameters::read(&form, method)?;

@@ -8,3 +8,4 @@ pub mod read_message;
 pub mod request_body;
 pub mod response_body;
 pub mod status;
+pub mod upload;

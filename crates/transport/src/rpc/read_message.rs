@@ -15,9 +15,6 @@ use super::status::Failure;
 /// in the middle of a frame holds nothing longer than this.
 const ARRIVAL_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// How long a message may stop arriving while other requests wait for its memory.
-const CONTENDED_PAUSE_MAX: Duration = Duration::from_secs(2);
-
 /// The buffer of a message that arrives in parts is at most this many times the bytes received, so an announced length
 /// alone reserves nothing. Each growth copies the buffer, hence the large steps.
 const RESERVE_FACTOR_MAX: usize = 8;
@@ -33,7 +30,7 @@ pub async fn read<B>(body: &mut B, bytes_max: usize) -> Result<Bytes, Failure>
 where
     B: Body<Data = Bytes> + Unpin,
 {
-    begin(body, bytes_max).await?.finish(body, || false).await
+    begin(body, bytes_max).await?.finish(body).await
 }
 
 /// Reads a message up to the end of its prefix, so that the caller can find memory for the rest.
@@ -70,35 +67,26 @@ impl Beginning {
         self.message_bytes
     }
 
-    /// Reads the rest of the message from the same body. While `is_contended`, a pause of 2 s counts as a timeout.
+    /// Reads the rest of the message from the same body.
     ///
     /// # Errors
     /// See [`read`].
-    pub async fn finish<B>(
-        self,
-        body: &mut B,
-        is_contended: impl Fn() -> bool,
-    ) -> Result<Bytes, Failure>
+    pub async fn finish<B>(self, body: &mut B) -> Result<Bytes, Failure>
     where
         B: Body<Data = Bytes> + Unpin,
     {
-        let whole = read_whole(self.first, body, self.message_bytes, is_contended);
+        let whole = read_whole(self.first, body, self.message_bytes);
         timeout(ARRIVAL_TIMEOUT, whole).await.unwrap_or_else(|_| Err(late()))
     }
 }
 
-async fn read_whole<B>(
-    first: Bytes,
-    body: &mut B,
-    bytes_max: usize,
-    is_contended: impl Fn() -> bool,
-) -> Result<Bytes, Failure>
+async fn read_whole<B>(first: Bytes, body: &mut B, bytes_max: usize) -> Result<Bytes, Failure>
 where
     B: Body<Data = Bytes> + Unpin,
 {
     let message = match split(first, bytes_max)? {
         Split::Whole(message) => message,
-        Split::Part(part) => read_rest(part, body, bytes_max, is_contended).await?,
+        Split::Part(part) => read_rest(part, body, bytes_max).await?,
     };
     drain(body).await?;
     Ok(message)
@@ -119,22 +107,15 @@ where
     }
 }
 
-async fn read_rest<B>(
-    part: Bytes,
-    body: &mut B,
-    bytes_max: usize,
-    is_contended: impl Fn() -> bool,
-) -> Result<Bytes, Failure>
+async fn read_rest<B>(part: Bytes, body: &mut B, bytes_max: usize) -> Result<Bytes, Failure>
 where
     B: Body<Data = Bytes> + Unpin,
 {
     let mut buffer = Vec::new();
     append(&mut buffer, &part, bytes_max)?;
     loop {
-        let data = match timeout(CONTENDED_PAUSE_MAX, next_data(body)).await {
-            Ok(data) => data?.ok_or_else(truncated)?,
-            Err(_) if is_contended() => return Err(late()),
-            Err(_) => continue,
+        let Some(data) = next_data(body).await? else {
+            return Err(truncated());
         };
         append(&mut buffer, &data, bytes_max)?;
         if let Some(length) = announced(&buffer, bytes_max)?
@@ -282,19 +263,6 @@ mod tests {
         let failure = block_on(read(&mut Full::new(head), 10)).unwrap_err();
         assert_eq!(failure.code, Code::ResourceExhausted);
         assert_eq!(failure.text, "grpc: received message larger than max (11 vs. 10)");
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn stalled_message_times_out_early_only_while_others_wait_for_its_memory() {
-        for (is_contended, expected) in [(true, CONTENDED_PAUSE_MAX), (false, ARRIVAL_TIMEOUT)] {
-            let (sender, receiver) = tokio::sync::mpsc::channel(1);
-            sender.send(Bytes::from_static(&[0, 0, 0, 0, 9])).await.unwrap();
-            let mut body = crate::rpc::request_body::RequestBody::Made(receiver);
-            let (beginning, start) =
-                (begin(&mut body, 10).await.unwrap(), tokio::time::Instant::now());
-            let failure = beginning.finish(&mut body, || is_contended).await.unwrap_err();
-            assert_eq!((failure.code, start.elapsed()), (Code::DeadlineExceeded, expected));
-        }
     }
 
     #[test]
