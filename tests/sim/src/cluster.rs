@@ -1,6 +1,6 @@
 //! The servers, their network and the platform that deploys them.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::net::{IpAddr, Ipv4Addr};
 use std::path::PathBuf;
@@ -49,6 +49,8 @@ pub struct Cluster {
     pub is_orchestrator_down: bool,
     /// Every server has a second disk, for `--wal-dir`.
     pub has_log_disks: bool,
+    /// The servers with a small quota and quota compaction, each with its quota in bytes.
+    pub quotas: BTreeMap<MachineId, u64>,
     pub initial_data: Option<InitialData>,
     initial_cluster: String,
     addresses_used: u32,
@@ -64,6 +66,7 @@ impl Cluster {
             servers,
             is_orchestrator_down: false,
             has_log_disks: false,
+            quotas: BTreeMap::new(),
             initial_data: None,
             initial_cluster,
             addresses_used: 0,
@@ -250,6 +253,10 @@ impl Cluster {
             "value-cache-bytes=1048576".to_owned(),
             "bcrypt-cost=4".to_owned(),
         ];
+        if let Some(bytes) = self.quotas.get(&id) {
+            flags
+                .extend([format!("quota-backend-bytes={bytes}"), "quota-compaction=on".to_owned()]);
+        }
         let restore_file = server.restore_file();
         let optional = [
             (restore_file.exists(), format!("restore-file={}", restore_file.display())),

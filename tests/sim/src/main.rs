@@ -4,9 +4,9 @@
 //! | Layer | Holds |
 //! |---|---|
 //! | `entropy`, `huge_pages`, `machine`, `trace`, `events` | seeded randomness; time, network, disks, threads and processes; the timeline |
-//! | `setup`, `backup_store`, `pod`, `server`, `cluster` | members, and what starts them |
+//! | `setup`, `space`, `backup_store`, `pod`, `server`, `cluster` | members, and what starts them |
 //! | `state`, `health`, `excuse`, `damage`, `operator`, `faults`, `availability`, `intact_disks`, `late_leases`, `progress`, `restrictions`, `clients`, `service`, `rules` | what is done to a cluster, and what must hold |
-//! | `simulation`, `log_workload`, `random_run`, `scenarios` | one run |
+//! | `simulation`, `log_workload`, `random_run`, `space_run`, `scenarios` | one run |
 //! | `report`, `spin`, `batch`, `script_batch` | one process for each run |
 
 mod availability;
@@ -38,6 +38,8 @@ mod server;
 mod service;
 mod setup;
 mod simulation;
+mod space;
+mod space_run;
 mod spin;
 mod state;
 mod trace;
@@ -108,6 +110,7 @@ fn main() -> Result<ExitCode> {
         spin::watch(spin::PERIOD);
         report::run_and_exit(seed, directory, options.verbose, || match &options.scenario {
             Some(name) => scenarios::run(name),
+            None if space_run::is_chosen(seed) && !options.harsh => space_run::run(),
             None => random_run::run(options.harsh),
         });
     }

@@ -112,7 +112,7 @@ fn add_load(simulation: &Simulation, fault: &Fault) {
     }
 }
 
-fn await_health(simulation: &mut Simulation, what: &str) -> Result<(), String> {
+pub fn await_health(simulation: &mut Simulation, what: &str) -> Result<(), String> {
     if simulation.run_until(UNDISTURBED_MAX, Simulation::is_healthy) {
         return Ok(());
     }

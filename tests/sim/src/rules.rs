@@ -22,7 +22,7 @@ use crate::server::Role;
 use crate::state::{self, StateChecker};
 use crate::{
     availability, backup_store, clients, health, late_leases, progress, restrictions, service,
-    trace,
+    space, trace,
 };
 
 /// The names under which the summary counts how often each rule was applied.
@@ -43,6 +43,14 @@ pub const NAMES: &[&str] = &[
     service::KEPT_LEASE_RULE,
     service::RECURRENCE_RULE,
     service::BLACK_HOLE_RULE,
+    space::HISTORY_RULE,
+    space::FLOOR_RULE,
+    space::QUOTA_RULE,
+    space::CURED_ALARM_RULE,
+    space::QUORUM_SPACE_RULE,
+    space::FULL_MINORITY_RULE,
+    space::FULL_DISK_SERVICE_RULE,
+    space::SPACE_RETURNS_RULE,
     state::PROMISE_RULE,
     state::FRESHNESS_RULE,
     state::SAME_STATE_RULE,

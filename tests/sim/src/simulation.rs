@@ -1,6 +1,9 @@
 //! A cluster with its clients and the faults in effect, advanced tick by tick.
 
 mod disaster;
+mod filling;
+mod full_disks;
+mod full_quota;
 mod healing;
 mod lasting_fault;
 mod plan;

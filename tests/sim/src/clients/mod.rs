@@ -5,6 +5,7 @@
 mod balancer;
 mod compaction;
 mod fault_load;
+pub mod fill;
 mod final_state;
 mod go_client;
 mod grpc;

@@ -15,7 +15,7 @@ use std::{fs, io};
 use host::files::{self, File, Fs};
 use parking_lot::Mutex;
 
-use super::image::without_trailing_zeros;
+use super::image::{log_disk, without_trailing_zeros};
 use super::threads::{hang, wait_for_disk};
 
 /// The unit of an atomic write.
@@ -54,6 +54,8 @@ struct State {
     database: Impairment,
     /// The directory where the disk is mounted, and its size in bytes.
     size: Option<(PathBuf, u64)>,
+    /// The same for the disk of `--wal-dir`.
+    log_size: Option<(PathBuf, u64)>,
     lacks_direct_io: bool,
     /// Every fsync fails with an I/O error.
     is_failing: bool,
@@ -112,8 +114,7 @@ struct Impairment {
 impl State {
     /// The impairment of the disk that holds `path`.
     fn impairment(&self, path: &Path) -> Impairment {
-        let is_log = path.iter().any(|name| name == "wal" || name.as_bytes().ends_with(b".wal"));
-        if is_log { self.log } else { self.database }
+        if is_in_log(path) { self.log } else { self.database }
     }
 
     fn impair(&mut self, disks: Disks, change: impl Fn(&mut Impairment)) {
@@ -173,17 +174,27 @@ impl Disk {
         self.0.lock().size = Some((root.to_owned(), used_bytes(root) + free_bytes));
     }
 
+    /// As [`Self::shrink`], for the disk of `--wal-dir` of the machine with the data at `root`.
+    pub fn shrink_log_disk(&self, root: &Path, free_bytes: u64) {
+        let root = log_disk(root);
+        let bytes = used_bytes(&root) + free_bytes;
+        self.0.lock().log_size = Some((root, bytes));
+    }
+
     pub fn refuse_direct_io(&self) {
         self.0.lock().lacks_direct_io = true;
     }
 
     pub fn has_size(&self) -> bool {
-        self.0.lock().size.is_some()
+        let state = self.0.lock();
+        state.size.is_some() || state.log_size.is_some()
     }
 
     /// Returns whether the disk had a size.
     pub fn enlarge(&self) -> bool {
-        self.0.lock().size.take().is_some()
+        let (had_size, mut state) = (self.has_size(), self.0.lock());
+        (state.size, state.log_size) = (None, None);
+        had_size
     }
 
     /// Fails if SQLite's write up to the offset `end` needs more than the free space.
@@ -307,21 +318,28 @@ impl Fs for Disk {
 
     fn free_bytes(&self, directory: &Path) -> u64 {
         let state = self.0.lock();
-        match &state.size {
-            _ if state.impairment(directory).is_full => 0,
-            // A symlink leads to the log disk.
-            Some((root, bytes)) if !directory.is_symlink() => {
-                bytes.saturating_sub(used_bytes(root))
-            }
-            _ => FREE_BYTES,
+        if state.impairment(directory).is_full {
+            return 0;
         }
+        let size = match (&state.size, &state.log_size) {
+            (_, Some(log_size)) if is_in_log(directory) => log_size,
+            // A symlink leads to the log disk.
+            (Some(size), _) if !directory.is_symlink() => size,
+            _ => return FREE_BYTES,
+        };
+        let (root, bytes) = size;
+        bytes.saturating_sub(used_bytes(root))
     }
+}
+
+fn is_in_log(path: &Path) -> bool {
+    path.iter().any(|name| name == "wal" || name.as_bytes().ends_with(b".wal"))
 }
 
 fn used_bytes(directory: &Path) -> u64 {
     let bytes = |entry: fs::DirEntry| match entry.metadata() {
         Ok(found) if found.is_dir() => used_bytes(&entry.path()),
-        Ok(found) if found.is_file() => found.len(),
+        Ok(found) if found.is_file() => found.len().next_multiple_of(files::BLOCK_BYTES as u64),
         _ => 0,
     };
     fs::read_dir(directory).into_iter().flatten().flatten().map(bytes).sum()

@@ -14,6 +14,7 @@ mod reads;
 mod regressions;
 mod restores;
 mod script;
+mod space;
 
 pub use self::script::NOT_REACHED;
 use self::script::Script;
@@ -21,7 +22,7 @@ use crate::simulation::Ending;
 
 type Scenario = (&'static str, fn() -> Script);
 
-const ALL: [&[Scenario]; 13] = [
+const ALL: [&[Scenario]; 14] = [
     processes::ALL,
     disks::ALL,
     membership::ALL,
@@ -35,6 +36,7 @@ const ALL: [&[Scenario]; 13] = [
     reads::ALL,
     regressions::ALL,
     restores::ALL,
+    space::ALL,
 ];
 
 pub fn names() -> impl Iterator<Item = &'static str> {
