@@ -133,7 +133,7 @@ impl RestoreSource for Snapshot {
             wal_dir: None,
             initial_members: members?,
             skip_hash_check: false,
-            bump_revision: Some(bump()),
+            bump_revision: None,
         };
         restore_logged(&restore).map_err(|error| RestoreFailure(error).into())
     }
@@ -161,15 +161,9 @@ impl RestoreSource for InitialBackup {
     }
 
     fn restore(&self, data_dir: &Path) -> Result<(), ExternalError> {
-        let raise = [format!("--bump-revision={}", bump()), "--mark-compacted".to_owned()];
-        self.store.restore_with(&[&raise[..], &self.flags].concat(), data_dir)?;
+        self.store.restore_with(&self.flags, data_dir)?;
         Ok(())
     }
-}
-
-/// Raises the v2 index, which no witness or backup store reserves, along with the revision.
-fn bump() -> u64 {
-    host::unix_time_s()
 }
 
 fn read_ends(path: &Path) -> io::Result<Vec<u8>> {

@@ -15,6 +15,13 @@ pub enum Milestone {
         /// The last revision of that cluster that was kept.
         last_revision: i64,
     },
+    /// A recovery has built a new data directory from this member's data, and has archived the old directory.
+    Replaced {
+        /// The cluster ID of the archive.
+        parent: u64,
+        /// The cluster ID of the new directory.
+        cluster: u64,
+    },
     /// A leader has granted this member's join request.
     Admitted,
     /// The data of the directory's former member was archived.

@@ -89,12 +89,8 @@ impl V2State {
                 "; v2 authentication stays on: get a password with quorate admin reset-password --v2",
             );
         }
-        if let Some(bump) = bump
-            && index > Index(0)
-        {
-            let bumped = self.tree.index().0.saturating_add(bump);
-            // The database stores the index as a signed number.
-            self.tree.restart_history(Index(bumped.min(i64::MAX.cast_unsigned() / 2)));
+        if let Some(raised) = bump.and_then(|bump| index.after_skipping(bump)) {
+            self.tree.restart_history(raised);
         }
         warning
     }

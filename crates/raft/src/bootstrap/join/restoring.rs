@@ -170,7 +170,11 @@ impl JoinProcedure<'_> {
         members.dedup();
         let cluster = HexId(restored_cluster_id(rand::rng().random(), fingerprint));
         let is_repeatable = facts.marker().is_none() || boot.is_backup_only;
-        let reached = marker.revision.max(restored.revision);
+        let mut reached = marker.revision.max(restored.revision);
+        if is_restore {
+            let now_s = host::unix_time_s();
+            reached = reached.max(revision_jump::reached_since_snapshot(restored.revision, now_s));
+        }
         Marker {
             cluster,
             members,

@@ -162,6 +162,7 @@ impl Survivor {
         assert_ne!(made.identity().cluster_id, parent, "a recovered cluster has a new ID");
         assert!(revision >= last_revision, "a recovery never lowers the revision");
         let kept = self.directory.replace(made, now_s)?;
+        Milestone::Replaced { parent, cluster }.announce();
         Milestone::Recovered { parent, last_revision }.announce();
         Ok(Recovered { cluster, last_revision, revision, kept })
     }

@@ -19,6 +19,9 @@ use crate::backend::schema::tables::Tables;
 use crate::backend::schema::{self, v2};
 use crate::position::LogPosition;
 
+/// The revision of a database that records none.
+const EMPTY_REVISION: i64 = 1;
+
 /// A database's metadata, read without scanning its rows.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct StoredState {
@@ -77,7 +80,8 @@ impl Backend {
     }
 
     /// Bumps the revision of a database that no process uses, and compacts all history before it. A client that
-    /// resumes from an earlier revision, even one that this database never had, gets a compaction error.
+    /// resumes from an earlier revision, even one that this database never had, gets a compaction error. The v2
+    /// index rises by the same amount, and the v2 events are discarded.
     ///
     /// # Errors
     /// When it cannot be written, or its revision is above `revision`.
@@ -86,9 +90,8 @@ impl Backend {
         let at = |error: rusqlite::Error| BackendError::sqlite("writing", &path, &error);
         let connection = Tables::new(schema::open_writer(&path)?, Baseline::default());
         let current: Option<i64> = schema::meta(&connection, schema::META_CURRENT).map_err(at)?;
-        if let Some(current) = current
-            && current > revision
-        {
+        let current = current.unwrap_or(EMPTY_REVISION);
+        if current > revision {
             let reason = format!("its revision {current} is already above {revision}");
             return Err(BackendError::io("raising the revision of", &path, reason));
         }
@@ -96,6 +99,7 @@ impl Backend {
         connection.begin().map_err(at)?;
         schema::set_meta(&connection, schema::META_CURRENT, revision).map_err(at)?;
         schema::set_meta(&connection, schema::META_COMPACTED, revision).map_err(at)?;
+        v2::skip_indexes(&connection, revision.abs_diff(current)).map_err(at)?;
         connection.commit().map_err(at)?;
         connection.close().map_err(at)
     }
@@ -109,14 +113,8 @@ fn read(connection: &Connection, bytes: u64) -> rusqlite::Result<StoredState> {
     stored.iter().try_for_each(|stored| stored.check(Table::MEMBER.name, &found))?;
     let store = loader.finish();
     let membership: Option<Vec<u8>> = schema::meta(connection, schema::META_MEMBERSHIP)?;
-    let last_event = "SELECT coalesce(max(idx), 0) FROM v2_event";
-    let v2_index: i64 = if v2::is_there(connection)? {
-        connection.query_row(last_event, [], |row| row.get(0))?
-    } else {
-        0
-    };
     Ok(StoredState {
-        v2_index: v2_index.cast_unsigned(),
+        v2_index: v2::index(connection)?.0,
         position: schema::position(connection)?,
         membership: membership.map(Bytes::from),
         revision: store.current_revision(),

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use rusqlite::Connection;
 use rusqlite::types::ValueRef;
 use store::Loader;
-use store::v2::{Applied, Event, Index, Malformed, Node, Path};
+use store::v2::{Applied, Event, Index, Malformed, Node, Path, Tree};
 
 use super::digest::Digests;
 use super::names::FORMAT_WITH_V2;
@@ -69,12 +69,7 @@ impl Changes {
         upgrade(connection)?;
         self.write_nodes(connection)?;
         // Delete old events first, so that the new ones reuse their pages.
-        connection.remove_where(
-            Table::V2_EVENT,
-            "SELECT * FROM v2_event WHERE idx < ?1",
-            "DELETE FROM v2_event WHERE idx < ?1",
-            &[ValueRef::Integer(self.from.0.cast_signed())],
-        )?;
+        remove_events_before(connection, self.from)?;
         let mut events = self.events.drain(..);
         events.try_for_each(|event| put_event(connection, event.index().0, &event.to_bytes()))
     }
@@ -91,6 +86,34 @@ impl Changes {
         }
         Ok(())
     }
+}
+
+/// The index of the last write.
+pub(crate) fn index(connection: &Connection) -> rusqlite::Result<Index> {
+    if !is_there(connection)? {
+        return Ok(Index(0));
+    }
+    let last_event = "SELECT coalesce(max(idx), 0) FROM v2_event";
+    let index: i64 = connection.query_row(last_event, [], |row| row.get(0))?;
+    Ok(Index(index.cast_unsigned()))
+}
+
+/// Raises the index for a cluster that skips `revisions` v3 revisions, and discards the events.
+pub(crate) fn skip_indexes(connection: &Tables, revisions: u64) -> rusqlite::Result<()> {
+    let Some(raised) = index(connection)?.after_skipping(revisions) else { return Ok(()) };
+    remove_events_before(connection, raised)?;
+    let mut tree = Tree::default();
+    tree.restart_history(raised);
+    tree.events().try_for_each(|event| put_event(connection, event.index().0, &event.to_bytes()))
+}
+
+fn remove_events_before(connection: &Tables, index: Index) -> rusqlite::Result<()> {
+    connection.remove_where(
+        Table::V2_EVENT,
+        "SELECT * FROM v2_event WHERE idx < ?1",
+        "DELETE FROM v2_event WHERE idx < ?1",
+        &[ValueRef::Integer(index.0.cast_signed())],
+    )
 }
 
 fn put_node(connection: &Tables, path: &str, node: &[u8]) -> rusqlite::Result<()> {

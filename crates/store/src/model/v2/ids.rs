@@ -2,6 +2,9 @@
 
 use std::fmt;
 
+/// The database stores an index as a signed number, and later writes need indexes too.
+const SKIPPED_INDEX_MAX: u64 = i64::MAX.cast_unsigned() / 2;
+
 /// Counts the successful writes to the tree; 0 before the first. Clients see it as `X-Etcd-Index`, with 1 for 0.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Index(pub u64);
@@ -10,6 +13,16 @@ impl Index {
     /// The index of the next write.
     pub fn next(self) -> Self {
         Self(self.0 + 1)
+    }
+
+    /// The first index of a restored or recovered cluster that skips `revisions` v3 revisions. It skips as many v2
+    /// indexes, because clients may have seen the indexes of lost writes.
+    ///
+    /// `None` if the index stays. That includes a tree that was never written: its first event would raise the
+    /// database's format, which releases without the v2 API cannot read.
+    pub fn after_skipping(self, revisions: u64) -> Option<Self> {
+        let raised = Self(self.0.saturating_add(revisions).min(SKIPPED_INDEX_MAX));
+        (self > Self(0) && raised > self).then_some(raised)
     }
 }
 

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use rusqlite::Connection;
-use store::v2::{DeleteScope, New, Path, Request, Tree, UnixNanos, Write};
+use store::v2::{DeleteScope, Index, New, Path, Request, Tree, UnixNanos, Write};
 use store::{Change, Options};
 use tempfile::TempDir;
 
@@ -65,6 +65,39 @@ fn keys_and_events_survive_a_restart() {
     backend.close();
     drop(backend);
     assert_is_there(&open(&temporary), &written.tree);
+}
+
+/// An automatic restore and a recovery once raised only the revision. A compare-and-swap with the index of a lost
+/// write then succeeded on a later write.
+#[test]
+fn raising_the_revision_raises_the_index_as_far_and_keeps_the_keys() {
+    let temporary = directory();
+    let Written { mut tree, mut changes } = written(20);
+    changes.push(row(2, 9));
+    let backend = open(&temporary);
+    backend.enqueue(batch(1, changes));
+    backend.close();
+    drop(backend);
+
+    Backend::raise_revision(temporary.path(), 2).unwrap();
+    assert_eq!(Backend::look(temporary.path()).unwrap().unwrap().v2_index, tree.index().0);
+
+    Backend::raise_revision(temporary.path(), 1_002).unwrap();
+    tree.restart_history(Index(tree.index().0 + 1_000));
+    assert_is_there(&open(&temporary), &tree);
+}
+
+#[test]
+fn raising_the_revision_keeps_the_format_of_a_database_without_v2_writes() {
+    let temporary = directory();
+    let backend = open(&temporary);
+    backend.enqueue(batch(1, vec![row(2, 9)]));
+    backend.close();
+    drop(backend);
+    let before = format(&temporary);
+
+    Backend::raise_revision(temporary.path(), 1_002).unwrap();
+    assert_eq!(format(&temporary), before);
 }
 
 /// An earlier release would run without the keys, and members that received its snapshots would never have them. It
