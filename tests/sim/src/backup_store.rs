@@ -12,8 +12,10 @@ use std::{fs, iter};
 
 use agent::member::Member;
 use anyhow::{Context, Result, anyhow, ensure};
+use api::mvccpb::KeyValue;
 use backup::command::MemberFlags;
 use clap::{Parser, ValueEnum};
+use prost::Message;
 use raft::BackupOwner;
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
@@ -110,6 +112,30 @@ pub fn save(member: &Member) -> Result<()> {
         });
         Ok(())
     })
+}
+
+/// Writes the snapshot of an unrelated cluster, which has one key. The file is not in the store.
+pub fn foreign_file() -> Result<PathBuf> {
+    const REVISION: i64 = 2;
+    let pair = KeyValue {
+        key: "staging".into(),
+        create_revision: REVISION,
+        mod_revision: REVISION,
+        version: 1,
+        ..KeyValue::default()
+    };
+    // etcd's row key: the main revision, an underscore, and the position in the transaction.
+    let row_key = [&REVISION.to_be_bytes()[..], b"_", &[0; 8]].concat();
+    let mut database = bolt::Writer::new(Cursor::new(Vec::<u8>::new()))?;
+    let mut keys = database.bucket(b"key")?;
+    keys.put(&row_key, &pair.encode_to_vec())?;
+    keys.finish()?;
+    database.bucket(b"meta")?.finish()?;
+    let mut bytes = database.finish()?.sink.into_inner();
+    bytes.extend_from_slice(&Sha256::digest(&bytes));
+    let file = PathBuf::from("foreign.db");
+    fs::write(&file, bytes)?;
+    Ok(file)
 }
 
 /// The parts of the state that a restore must keep, one text for each.

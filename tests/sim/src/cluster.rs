@@ -80,8 +80,13 @@ impl Cluster {
 
     /// Sets `--initial-cluster` to the wanted members at their current addresses.
     pub fn list_initial_members(&mut self) {
+        self.initial_cluster = self.member_list();
+    }
+
+    /// The wanted members at their current addresses, in the form of `--initial-cluster`.
+    pub fn member_list(&self) -> String {
         let entry = |id: MachineId| format!("{}={}", self.servers[id].name, self.peer_url(id));
-        self.initial_cluster = self.members().into_iter().map(entry).collect::<Vec<_>>().join(",");
+        self.members().into_iter().map(entry).collect::<Vec<_>>().join(",")
     }
 
     pub fn initial_cluster(&self) -> &str {

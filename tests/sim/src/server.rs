@@ -181,10 +181,15 @@ impl Server {
         let task = process.spawn(command);
         (0..OFFLINE_TICKS_MAX).take_while(|_| !task.is_finished()).for_each(|_| process.tick());
         let outcome = task.now_or_never().and_then(Result::ok).expect("the command ends");
+        self.end_command(process);
+        outcome
+    }
+
+    /// Ends the process of a command that has run while the member is stopped.
+    pub fn end_command(&self, process: Process) {
         process.kill(());
         self.hardware.disk.close_all(false);
         self.image().write_to(&self.data_dir());
-        outcome
     }
 
     /// Runs the process for one tick, and handles its exit.

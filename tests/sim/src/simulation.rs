@@ -1,5 +1,6 @@
 //! A cluster with its clients and the faults in effect, advanced tick by tick.
 
+mod careless;
 mod disaster;
 mod filling;
 mod full_disks;

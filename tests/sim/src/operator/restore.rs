@@ -1,6 +1,7 @@
 //! Takes backups, and begins a new cluster from the newest one.
 
 use std::fs;
+use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 use backup::{InitialCluster, Restore};
@@ -33,9 +34,13 @@ pub fn discard_cluster(cluster: &mut Cluster, damage: &mut Damage, loss: LossKin
 
 /// Puts the backup at the server's `--restore-file`.
 pub fn place_restore_file(server: &Server) {
+    place_file(server, &newest().file);
+}
+
+pub fn place_file(server: &Server, file: &Path) {
     trace::count("operator restore-file");
     trace::note(format!("operator: puts the snapshot at the --restore-file of {}", server.label));
-    fs::copy(newest().file, server.restore_file()).expect("the simulator's directory is writable");
+    fs::copy(file, server.restore_file()).expect("the simulator's directory is writable");
 }
 
 /// `quorate snapshot restore` for every member.
@@ -47,9 +52,18 @@ pub fn restore_offline(cluster: &Cluster) -> Result<(), String> {
 }
 
 pub fn restore_member(cluster: &Cluster, id: MachineId, initial_cluster: &str) -> Result<()> {
+    restore_from(cluster, id, newest().file, initial_cluster)
+}
+
+pub fn restore_from(
+    cluster: &Cluster,
+    id: MachineId,
+    file: PathBuf,
+    initial_cluster: &str,
+) -> Result<()> {
     let (server, url) = (&cluster.servers[id], cluster.peer_url(id));
     let restore = Restore {
-        file: newest().file,
+        file,
         data_dir: server.data_dir(),
         wal_dir: cluster.has_log_disks.then(|| log_disk(&server.data_dir())),
         initial_members: InitialCluster::parse(&server.name, initial_cluster, "restored", &url)?,

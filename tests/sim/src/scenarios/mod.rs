@@ -2,6 +2,7 @@
 
 mod disks;
 mod elections;
+mod known_losses;
 mod leader_loss;
 mod leases;
 mod locks;
@@ -43,10 +44,15 @@ pub fn names() -> impl Iterator<Item = &'static str> {
     ALL.into_iter().flatten().map(|(name, _)| *name)
 }
 
+/// Also the names of the scripts that are known to fail.
+pub fn all_names() -> impl Iterator<Item = &'static str> {
+    names().chain(known_losses::ALL.iter().map(|(name, _)| *name))
+}
+
 /// # Panics
 /// If an assertion of the script fails. The panic hook reports that like any other failure.
 pub fn run(name: &str) -> Result<Ending, String> {
-    let (_, play) =
-        ALL.into_iter().flatten().find(|(known, _)| *known == name).expect("a known name");
+    let mut all = ALL.into_iter().flatten().chain(known_losses::ALL);
+    let (_, play) = all.find(|(known, _)| *known == name).expect("a known name");
     play().finish()
 }

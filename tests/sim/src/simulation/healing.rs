@@ -7,6 +7,7 @@ use anyhow::Context;
 use futures::FutureExt;
 use tokio::task::JoinHandle;
 
+use super::careless::CarelessOperator;
 use super::{OBSERVE_EVERY_MS, STEADY, Simulation, is_multiple};
 use crate::damage::EXCUSED_RUN;
 use crate::machine::clock;
@@ -51,6 +52,7 @@ impl Simulation {
 
     fn heal_and_check(&mut self) -> Result<Ending, String> {
         let mut ending = self.heal();
+        let careless = self.plan.has_careless_operator.then(|| CarelessOperator::new(self));
         if ending == Ok(Ending::Healed)
             && self.damage.is_sound()
             && let Some(disaster) = self.plan.disaster
@@ -70,6 +72,7 @@ impl Simulation {
         if ending == Ok(Ending::Healed) {
             self.cluster.members().into_iter().try_for_each(|id| self.read_all(id))?;
             self.check_limits()?;
+            careless.map_or(Ok(()), |operator| operator.work(self))?;
         }
         self.clients.set_read_only(true);
         self.run_for(STEADY);
@@ -97,7 +100,7 @@ impl Simulation {
         })
     }
 
-    fn heal(&mut self) -> Result<Ending, String> {
+    pub(super) fn heal(&mut self) -> Result<Ending, String> {
         self.end_faults();
         let began = clock::now();
         let is_healed = |it: &Self| {
@@ -138,7 +141,7 @@ impl Simulation {
         })
     }
 
-    fn visit(&mut self, elapsed: Duration) -> Result<(), String> {
+    pub(super) fn visit(&mut self, elapsed: Duration) -> Result<(), String> {
         if !self.damage.may_need_operator {
             return Ok(());
         }

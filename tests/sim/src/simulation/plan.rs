@@ -28,6 +28,8 @@ pub struct Plan {
     pub disaster: Option<Disaster>,
     /// The run has yet to check the members' service during a lasting fault.
     pub owes_lasting_fault: bool,
+    /// The run ends with an operator's mistakes.
+    pub has_careless_operator: bool,
 }
 
 impl Plan {
@@ -45,6 +47,7 @@ impl Plan {
             disaster: (is_harsh || rand::random_bool(disaster_probability))
                 .then(|| Disaster::random(setup)),
             owes_lasting_fault: true,
+            has_careless_operator: true,
         }
     }
 }
