@@ -17,6 +17,16 @@ use crate::trace;
 /// The peer URL of a learner that never starts. No simulated machine has this address.
 const ABSENT_PEER_URL: &str = "http://10.2.0.1:2380";
 
+#[derive(Clone, Copy)]
+enum RemovalTool {
+    /// `quorate admin remove`.
+    Admin,
+    /// `etcdctl member remove`.
+    Etcdctl,
+}
+
+const REMOVAL_TOOLS: [RemovalTool; 2] = [RemovalTool::Admin, RemovalTool::Etcdctl];
+
 pub fn promote_early(simulation: &mut Simulation) -> Result<(), String> {
     let learner = add_learner(simulation)?;
     simulation.run_for(seconds_between(0.0, 3.0));
@@ -34,7 +44,7 @@ pub fn add_learner(simulation: &mut Simulation) -> Result<MemberId, String> {
 
 pub fn remove_learner(simulation: &mut Simulation, learner: MemberId) -> Result<(), String> {
     let at = any_member(simulation);
-    let outcome = remove(simulation, at, learner)?;
+    let outcome = remove(simulation, pick(&REMOVAL_TOOLS), at, learner)?;
     outcome.map_err(|error| format!("a learner cannot be removed: {error}"))
 }
 
@@ -47,7 +57,12 @@ pub fn remove_needed_voter(simulation: &mut Simulation) -> Result<(), String> {
     running.push(leader);
     simulation.run_for(seconds_between(0.0, pick(&[0.2, 4.0])));
     let whom = member_id(simulation, pick(&running))?;
-    require_refusal("the removal of a needed voter", remove(simulation, pick(&running), whom)?)?;
+    for tool in REMOVAL_TOOLS {
+        require_refusal(
+            "the removal of a needed voter",
+            remove(simulation, tool, pick(&running), whom)?,
+        )?;
+    }
     if !await_write(simulation, leader) {
         return Err("no write succeeds after the refused removal".to_owned());
     }
@@ -72,7 +87,9 @@ pub fn remove_last_voter(simulation: &mut Simulation) -> Result<(), String> {
         return Err(format!("all members were told to leave, and the servers {staying:?} stay"));
     };
     let whom = member_id(simulation, last)?;
-    require_refusal("the removal of the last voter", remove(simulation, last, whom)?)?;
+    for tool in REMOVAL_TOOLS {
+        require_refusal("the removal of the last voter", remove(simulation, tool, last, whom)?)?;
+    }
     for id in left {
         simulation.damage.lose(id, LossKind::Removed);
         simulation.clients.record().raise_floor(id);
@@ -83,19 +100,19 @@ pub fn remove_last_voter(simulation: &mut Simulation) -> Result<(), String> {
     Ok(())
 }
 
-/// `quorate admin remove` or `etcdctl member remove`. The inner error is the member's refusal.
+/// The inner error is the member's refusal.
 fn remove(
     simulation: &mut Simulation,
+    tool: RemovalTool,
     at: MachineId,
     whom: MemberId,
 ) -> Result<Result<(), String>, String> {
-    ask(simulation, at, async move |member| {
-        if rand::random() {
+    ask(simulation, at, async move |member| match tool {
+        RemovalTool::Admin => {
             let outcome = member.node.remove_member(whom, RemovalReason::Operator).await;
             outcome.map_err(|error| error.to_string())
-        } else {
-            member.node.member_remove(whom).await.map_err(|error| error.to_string())
         }
+        RemovalTool::Etcdctl => member.node.member_remove(whom).await.map_err(|it| it.to_string()),
     })
 }
 

@@ -23,10 +23,10 @@ use crate::setup::{Platform, pick};
 use crate::trace;
 
 /// How many mistakes a run has, apart from a fork.
-const MISTAKES: [usize; 2] = [1, 2];
+const MISTAKES: [usize; 3] = [1, 2, 2];
 
 /// The share of the clusters of three whose history is forked at the end.
-const FORK_PROBABILITY: f64 = 0.15;
+const FORK_PROBABILITY: f64 = 0.18;
 
 /// How long a member may take to start and to refuse.
 const REFUSAL_MAX: Duration = Duration::from_secs(30);
@@ -66,7 +66,8 @@ pub struct CarelessOperator {
 impl CarelessOperator {
     /// Keeps a copy of one disk. A disaster may follow, so that the disk belongs to an earlier cluster.
     pub fn new(simulation: &Simulation) -> Self {
-        let mut mistakes = Mistake::LOSSLESS.to_vec();
+        let weighted = Mistake::LOSSLESS.into_iter();
+        let mut mistakes: Vec<_> = weighted.flat_map(|(it, weight)| vec![it; weight]).collect();
         // The copy must not bring back damage that the members repair in between.
         mistakes.retain(|it| *it != Mistake::StartOldDisk || simulation.damage.is_sound());
         mistakes.shuffle(&mut rand::rng());
@@ -77,6 +78,7 @@ impl CarelessOperator {
     pub fn work(self, simulation: &mut Simulation) -> Result<(), String> {
         let possible = self.mistakes.iter().copied().filter(|it| it.is_possible(simulation));
         let mut chosen: Vec<Mistake> = possible.take(pick(&MISTAKES)).collect();
+        chosen.dedup();
         if Mistake::Fork.is_possible(simulation) && rand::random_bool(FORK_PROBABILITY) {
             chosen.push(Mistake::Fork);
         }
@@ -118,19 +120,20 @@ impl CarelessOperator {
 }
 
 impl Mistake {
-    const LOSSLESS: [Self; 12] = [
-        Self::PromoteEarly,
-        Self::RemoveNeededVoter,
-        Self::RemoveLastVoter,
-        Self::RecoverWithQuorum,
-        Self::ForceNewCluster,
-        Self::StartRecoveredMember,
-        Self::RecoverTooSoon,
-        Self::RestoreOverData,
-        Self::RestoreFileOnEmptyDisk,
-        Self::StartRestoredDisk,
-        Self::StartOldDisk,
-        Self::ConfirmCopy,
+    /// Each with its weight, which is greater if few clusters admit the mistake.
+    const LOSSLESS: [(Self, usize); 12] = [
+        (Self::PromoteEarly, 2),
+        (Self::RemoveNeededVoter, 3),
+        (Self::RemoveLastVoter, 4),
+        (Self::RecoverWithQuorum, 2),
+        (Self::ForceNewCluster, 2),
+        (Self::StartRecoveredMember, 2),
+        (Self::RecoverTooSoon, 2),
+        (Self::RestoreOverData, 3),
+        (Self::RestoreFileOnEmptyDisk, 4),
+        (Self::StartRestoredDisk, 3),
+        (Self::StartOldDisk, 3),
+        (Self::ConfirmCopy, 2),
     ];
 
     fn is_possible(self, simulation: &Simulation) -> bool {
