@@ -11,9 +11,10 @@ use anyhow::{Context, Result};
 use parking_lot::Mutex;
 
 use crate::faults::schedule::{KINDS, STEPS};
+use crate::guards::Guard;
 use crate::machine::steps::REACHED;
 use crate::report::Report;
-use crate::rules;
+use crate::{guards, rules};
 
 /// A run that takes longer in real time is deadlocked. One that spins ends itself sooner.
 /// An unoptimised run takes up to two minutes of CPU time, and shares its core with other tests.
@@ -55,6 +56,8 @@ pub struct Summary {
     pub failures: Vec<u64>,
     simulated_s: u64,
     counts: BTreeMap<String, u64>,
+    /// How many runs have reached each guard.
+    guards: BTreeMap<String, u64>,
 }
 
 /// The arguments that select a random run.
@@ -147,14 +150,35 @@ impl Summary {
             }
             print_failure(&format!("seed {seed}"), replay, &report);
         }
+        report.guards.into_iter().for_each(|name| *self.guards.entry(name).or_default() += 1);
         report
             .counts
             .into_iter()
             .for_each(|(what, count)| *self.counts.entry(what).or_default() += count);
     }
 
+    /// Names each guard that no run has reached, and returns whether there is none. A small batch always passes.
+    pub fn check_guards(&self) -> bool {
+        if self.runs < guards::RUNS_MIN {
+            return true;
+        }
+        let is_missed = |guard: &&Guard| !self.guards.contains_key(guard.name);
+        let missed: Vec<&Guard> = guards::ALL.iter().filter(is_missed).collect();
+        for Guard { name, text } in &missed {
+            println!(
+                "no seed has reached the guard {name:?}: no message contains {text:?}; restore the refusal or \
+                 the runs that lead to it, or update its text in tests/sim/src/guards.rs"
+            );
+        }
+        missed.is_empty()
+    }
+
     pub fn print(&self, took: Duration) {
         self.counts.iter().for_each(|(what, count)| println!("{count:>10}  {what}"));
+        for Guard { name, .. } in guards::ALL {
+            let runs = self.guards.get(*name).copied().unwrap_or_default();
+            println!("{runs:>10}  runs with the guard: {name}");
+        }
         let faults = KINDS.iter().map(|(name, ..)| (*name, "fault"));
         let expected = faults
             .chain(STEPS.iter().map(|(name, _)| (*name, REACHED)))

@@ -3,7 +3,7 @@
 //!
 //! | Layer | Holds |
 //! |---|---|
-//! | `entropy`, `huge_pages`, `machine`, `trace`, `events` | seeded randomness; time, network, disks, threads and processes; the timeline |
+//! | `entropy`, `huge_pages`, `machine`, `guards`, `trace`, `events` | seeded randomness; time, network, disks, threads and processes; the timeline |
 //! | `setup`, `space`, `backup_store`, `pod`, `server`, `cluster` | members, and what starts them |
 //! | `state`, `health`, `excuse`, `damage`, `operator`, `faults`, `availability`, `intact_disks`, `late_leases`, `progress`, `restrictions`, `clients`, `service`, `rules` | what is done to a cluster, and what must hold |
 //! | `simulation`, `log_workload`, `random_run`, `space_run`, `scenarios` | one run |
@@ -19,6 +19,7 @@ mod entropy;
 mod events;
 mod excuse;
 mod faults;
+mod guards;
 mod health;
 mod huge_pages;
 mod intact_disks;
@@ -141,7 +142,9 @@ fn main() -> Result<ExitCode> {
             let summary =
                 batch::run_seeds(order, jobs, limit, options.failures as usize, options.harsh)?;
             summary.print(began.elapsed());
-            summary.failures.is_empty()
+            // The guards are chosen for the default runs.
+            let has_reached_guards = options.harsh || summary.check_guards();
+            summary.failures.is_empty() && has_reached_guards
         }
     };
     Ok(if has_passed { ExitCode::SUCCESS } else { ExitCode::FAILURE })

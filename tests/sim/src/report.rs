@@ -6,10 +6,10 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
-use crate::entropy;
 use crate::machine::{clock, steps};
 use crate::simulation::Ending;
 use crate::trace::{self, SIMULATOR};
+use crate::{entropy, guards};
 
 /// The most lines in the timeline of a failure: those of the simulator, and those of the members.
 const OWN_LINES_MAX: usize = 60;
@@ -24,6 +24,8 @@ pub struct Report {
     pub trace_hash: u64,
     pub simulated_s: u64,
     pub counts: BTreeMap<String, u64>,
+    /// The names of the guards that the run has reached.
+    pub guards: Vec<String>,
 }
 
 impl Report {
@@ -67,6 +69,7 @@ fn exit_with(failure: Option<String>) -> ! {
         trace_hash: trace.hash(),
         simulated_s: clock::now().as_secs(),
         counts: trace.counts.clone().into_iter().chain(steps::counts()).collect(),
+        guards: guards::reached(),
     });
     report.print_and_exit()
 }

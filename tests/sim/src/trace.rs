@@ -11,6 +11,7 @@ use tracing::level_filters::LevelFilter;
 use tracing::{Event, Level, Metadata, Subscriber, span};
 
 use crate::events::{self, Decision};
+use crate::guards;
 use crate::machine::clock;
 
 /// The debug messages with which members report their decisions.
@@ -114,6 +115,7 @@ impl Trace {
     }
 
     fn add(&mut self, source: String, text: String, is_important: bool) {
+        guards::observe(&text);
         let is_repeated = self
             .lines
             .iter()

@@ -18,7 +18,7 @@ use super::optional::auth;
 use crate::machine::clock;
 use crate::machine::network::{MachineId, Network};
 use crate::state::freshness::Baseline;
-use crate::{restrictions, trace};
+use crate::{guards, restrictions, trace};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -228,8 +228,8 @@ fn encode(message: &impl Message) -> Bytes {
 }
 
 fn message_of(status: &HeaderMap) -> String {
-    status
-        .get("grpc-message")
-        .map(|text| String::from_utf8_lossy(text.as_bytes()).into_owned())
-        .unwrap_or_default()
+    let text = status.get("grpc-message").map(|text| String::from_utf8_lossy(text.as_bytes()));
+    let text = text.unwrap_or_default().into_owned();
+    guards::observe(&text.replace("%20", " ").replace("%3A", ":"));
+    text
 }
