@@ -47,7 +47,11 @@ pub fn watching(config: &Config) -> watch::Options {
     };
     watch::Options {
         limits: store::watch::Limits {
-            fragment_bytes_max: limits.message_bytes_max(),
+            fragment_bytes_max: host::limit(
+                "watch fragment bytes",
+                limits.message_bytes_max(),
+                128..=2048,
+            ),
             stream_bytes_max: host::limit(
                 "watch outbox bytes",
                 usual.stream_bytes_max,
