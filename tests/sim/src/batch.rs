@@ -33,7 +33,7 @@ const STARTUP_ACTIONS: &str = "Resume Bootstrap Propose Begin Recreate Retire Su
     UsedToken Unrecoverable JoinRequest Archive StayOut Wait Refuse";
 const MEMBERSHIP_STEPS: &str =
     "settling removing adding promoting moving rolling-back giving-up closing";
-const CLIENT_OPERATIONS: [&str; 14] = [
+const CLIENT_OPERATIONS: [&str; 24] = [
     "put",
     "transaction",
     "linearizable read",
@@ -42,6 +42,16 @@ const CLIENT_OPERATIONS: [&str; 14] = [
     "watch event",
     "lease renewal",
     "lease revocation",
+    "batch of lease renewals",
+    "renewal of an ended lease",
+    "resumed watcher",
+    "watch fragment",
+    "observed leader",
+    "page of a list",
+    "token accepted",
+    "token refused after authentication was off",
+    "v2 expiry",
+    "v2 user denied",
     "limit set",
     "limit changed",
     "limit removed",

@@ -16,7 +16,7 @@ use crate::machine::image::log_disk;
 use crate::machine::network::{Interface, MachineId, Network};
 use crate::machine::process::Hardware;
 use crate::server::{Role, Server};
-use crate::setup::{Platform, Setup};
+use crate::setup::{JWT_TTL, Platform, Setup};
 use crate::{backup_store, trace};
 
 pub const CLIENT_PORT: u16 = 2379;
@@ -25,6 +25,9 @@ const PEER_PORT: u16 = 2380;
 /// The volume that holds the witness's file, and the file of seeds.
 pub const WITNESS_VOLUME: &str = "witness";
 const SEEDS_FILE: &str = "seeds";
+
+/// The secret with which all members sign JWTs.
+const JWT_KEY_FILE: &str = "jwt-key";
 
 pub const QUORUM_LOSS_AFTER: Duration = Duration::from_secs(15);
 
@@ -59,6 +62,7 @@ pub struct Cluster {
 impl Cluster {
     pub fn new(setup: Setup) -> Self {
         fs::create_dir(WITNESS_VOLUME).expect("the simulator's directory is writable");
+        fs::write(JWT_KEY_FILE, [b'k'; 32]).expect("the simulator's directory is writable");
         let (network, servers, initial_cluster) = Default::default();
         let mut cluster = Self {
             setup,
@@ -250,6 +254,8 @@ impl Cluster {
             format!("advertise-client-urls=http://{ip}:{CLIENT_PORT}"),
             format!("initial-cluster={}", self.initial_cluster),
             format!("initial-cluster-state={}", if is_initial { "new" } else { "existing" }),
+            format!("election-timeout={}", setup.election_timeout_ms),
+            format!("heartbeat-interval={}", setup.election_timeout_ms / 10),
             format!("snapshot-count={}", setup.snapshot_count),
             format!("snapshot-catchup-entries={}", setup.snapshot_catchup_entries),
             format!("backend-batch-interval={}ms", setup.batch_interval_ms),
@@ -267,6 +273,10 @@ impl Cluster {
             (restore_file.exists(), format!("restore-file={}", restore_file.display())),
             (server.forces_new_cluster, "force-new-cluster".to_owned()),
             (self.has_log_disks, format!("wal-dir={}", log_disk(&server.data_dir()).display())),
+            (
+                setup.uses_jwts,
+                format!("auth-token=jwt,sign-method=HS256,priv-key={JWT_KEY_FILE},ttl={JWT_TTL:?}"),
+            ),
             (setup.is_self_healing, "self-healing".to_owned()),
             (setup.has_backup_store, format!("restore-from={}", backup_store::LOCATION)),
             (

@@ -16,8 +16,8 @@ use crate::trace;
 /// The name under which the summary counts the leases that were followed through an election.
 pub const RULE: &str = "late-lease";
 
-/// What a leader may add when it takes over: an election timeout, and a quarter of the intervals that a run can exceed.
-const GRACE: Duration = Duration::from_secs(4);
+/// What a leader may add when it takes over, besides an election timeout: a quarter of the intervals that a run can exceed.
+const GRACE: Duration = Duration::from_secs(3);
 
 /// A leader that commits nothing for this long does not serve, although a quorum answers it. That happens while a new
 /// voter receives its last entries over a slow link.
@@ -129,7 +129,8 @@ impl LateLeases {
             self.idle.keys().for_each(|_| trace::count(format!("rule {RULE}")));
         }
         let has_taken_over = std::mem::take(&mut self.was_interrupted) || term != last;
-        let grace = if has_taken_over { GRACE } else { Duration::ZERO };
+        let grace_max = GRACE + Duration::from_millis(cluster.setup.election_timeout_ms.into());
+        let grace = if has_taken_over { grace_max } else { Duration::ZERO };
         self.served_for = if has_taken_over { Duration::ZERO } else { self.served_for + period };
         let interval = Duration::from_secs(cluster.setup.lease_checkpoint_interval_s.into());
         let before = std::mem::take(&mut self.idle);
@@ -149,7 +150,7 @@ impl LateLeases {
             let idle =
                 before.get(&id).map_or(Duration::ZERO, |it| it.saturating_sub(grace) + period);
             let ttl = Duration::from_secs(ttl_s.unsigned_abs());
-            if idle > ttl + interval || idle.min(self.served_for) > ttl + GRACE {
+            if idle > ttl + interval || idle.min(self.served_for) > ttl + grace_max {
                 return Err(format!(
                     "lease {} with a TTL of {ttl_s} s still exists after {idle:?}",
                     id.0

@@ -43,7 +43,7 @@ const VARIED_SHARES: [f64; 4] = [0.0, 0.2, 0.4, 0.7];
 
 /// With `is_harsh`, the run admits every fault that needs an excuse, and ends with a disaster.
 pub fn run(is_harsh: bool) -> Result<Ending, String> {
-    let setup = Setup::random();
+    let setup = Setup::random().with_random_timers();
     let schedule = Schedule::random(&setup, is_harsh);
     limits::vary(pick(&VARIED_SHARES));
     log_workload::run()?;
@@ -55,14 +55,14 @@ pub fn run(is_harsh: bool) -> Result<Ending, String> {
         let slowness = seconds_between(0.0, HARMLESS_SYNC_MAX.as_secs_f64());
         let fault = Fault::SlowDisk(simulation.cluster.members(), Disks::Both, slowness);
         simulation.inject(fault, Duration::MAX);
-    } else if awaits_bootstrap {
+    } else if awaits_bootstrap && simulation.cluster.setup.has_default_timers() {
         // The other runs have their lasting fault at the end, where more clients make it cost more CPU time.
         await_health(simulation, "formed")?;
         simulation.endure_random_fault()?;
         await_health(simulation, "recovered from the lasting fault")?;
     }
     simulation.clients.add_random_clients();
-    simulation.clients.start_optional(simulation.cluster.setup.size);
+    simulation.clients.start_optional(&simulation.cluster.setup);
     if awaits_bootstrap {
         await_health(simulation, "formed")?;
     }

@@ -1,8 +1,20 @@
 //! How a cluster is deployed and configured.
 
 use std::fmt;
+use std::time::Duration;
 
 use rand::seq::IndexedRandom;
+
+use crate::trace;
+
+/// Outlasts a lasting fault, during which a client may be unable to log in.
+pub const JWT_TTL: Duration = Duration::from_secs(90);
+
+const ELECTION_TIMEOUT_DEFAULT_MS: u32 = 1000;
+
+/// The share of the runs with another election timeout, and those timeouts.
+const OTHER_ELECTION_TIMEOUT_PROBABILITY: f64 = 0.12;
+const OTHER_ELECTION_TIMEOUTS_MS: [u32; 2] = [500, 2000];
 
 /// What tells the members which of them should exist.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -37,6 +49,10 @@ pub struct Setup {
     pub is_overloaded: bool,
     /// A killed process starts again as soon as its fault ends, as with `RestartSec=0`.
     pub restarts_at_once: bool,
+    /// Members issue JWTs instead of simple tokens, once clients enable authentication.
+    pub uses_jwts: bool,
+    /// The heartbeat interval is a tenth of it.
+    pub election_timeout_ms: u32,
     pub snapshot_count: u32,
     pub snapshot_catchup_entries: u32,
     pub batch_interval_ms: u32,
@@ -58,6 +74,8 @@ impl Setup {
             link_bytes_per_s: None,
             is_overloaded: false,
             restarts_at_once: false,
+            uses_jwts: false,
+            election_timeout_ms: ELECTION_TIMEOUT_DEFAULT_MS,
             snapshot_count: 100,
             snapshot_catchup_entries: 20,
             batch_interval_ms: 100,
@@ -85,11 +103,30 @@ impl Setup {
             link_bytes_per_s: pick(&[None, None, Some(100_000)]),
             is_overloaded: rand::random_bool(0.3),
             restarts_at_once: rand::random_bool(0.3),
+            uses_jwts: rand::random_bool(0.35),
+            election_timeout_ms: ELECTION_TIMEOUT_DEFAULT_MS,
             snapshot_count: pick(&[30, 200, 100_000]),
             snapshot_catchup_entries: pick(&[5, 100]),
             batch_interval_ms: pick(&[100, 1000, 3000]),
             lease_checkpoint_interval_s: pick(&[4, 12, 300]),
         }
+    }
+
+    /// Gives some runs another election timeout.
+    pub fn with_random_timers(mut self) -> Self {
+        if rand::random_bool(OTHER_ELECTION_TIMEOUT_PROBABILITY) {
+            self.election_timeout_ms = pick(&OTHER_ELECTION_TIMEOUTS_MS);
+            trace::count(format!(
+                "run with an election timeout of {} ms",
+                self.election_timeout_ms
+            ));
+        }
+        self
+    }
+
+    /// The rules for a lasting fault and for an operator's mistakes assume the default election timeout.
+    pub fn has_default_timers(&self) -> bool {
+        self.election_timeout_ms == ELECTION_TIMEOUT_DEFAULT_MS
     }
 }
 
@@ -105,11 +142,13 @@ impl fmt::Display for Setup {
             (self.link_bytes_per_s.is_some(), "slow links"),
             (self.is_overloaded, "late tasks"),
             (self.restarts_at_once, "immediate restarts"),
+            (self.uses_jwts, "JWTs"),
         ];
         options
             .iter()
             .filter(|(is_on, _)| *is_on)
             .try_for_each(|(_, name)| write!(f, ", {name}"))?;
+        write!(f, ", an election timeout of {} ms", self.election_timeout_ms)?;
         write!(f, ", a snapshot every {} entries", self.snapshot_count)?;
         write!(f, ", lease checkpoints every {} s", self.lease_checkpoint_interval_s)
     }

@@ -17,7 +17,7 @@ pub use self::disaster::{Disaster, RestoreMethod, SMALL_DISK_FREE_BYTES};
 pub use self::healing::Ending;
 use self::plan::Plan;
 use crate::availability::Availability;
-use crate::clients::Clients;
+use crate::clients::{Clients, findings, held};
 use crate::cluster::Cluster;
 use crate::damage::{Conditions, Damage};
 use crate::events::{self, Event};
@@ -285,6 +285,8 @@ impl Simulation {
             self.require(verdict);
         }
         self.shedding_starts.observe(&self.cluster);
+        held::observe(&self.cluster);
+        self.require(findings::take_outcome(self.damage.may_fork()));
         self.settle_excuse();
         self.back_up();
         self.check_availability();

@@ -1,5 +1,6 @@
 //! A gRPC client over the simulated network.
 
+use std::cell::RefCell;
 use std::net::SocketAddr;
 use std::time::Duration;
 
@@ -25,6 +26,9 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long a client waits for a response by default. A member gives up later, after 7 s or more.
 pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(4);
 
+/// How often a call logs in again and repeats its request.
+const LOGINS_MAX: usize = 3;
+
 /// HTTP/2's initial flow control window.
 pub const DEFAULT_WINDOW_BYTES: u32 = 65_535;
 
@@ -41,6 +45,10 @@ pub struct Connection {
     pub user_agent: Option<&'static str>,
     /// The auth token that every request carries.
     pub token: Option<String>,
+    /// The user as whom [`Self::unary`] logs in when the token is refused.
+    user: Option<String>,
+    /// The token of that login, which replaces `token`.
+    new_token: RefCell<Option<String>>,
     requests: SendRequest<Bytes>,
     /// Dropping it closes the connection.
     task: JoinSet<Result<(), h2::Error>>,
@@ -115,13 +123,45 @@ impl Connection {
             sends_timeout: false,
             user_agent: None,
             token,
+            user: Some(auth::ROOT.to_owned()),
+            new_token: RefCell::default(),
             requests,
             task: JoinSet::new(),
         }
     }
 
+    /// Replaces root's token. Without a `user`, the connection keeps `token` also when it is refused.
+    pub fn use_token(&mut self, token: String, user: Option<&str>) {
+        (self.token, self.user) = (Some(token), user.map(str::to_owned));
+        self.new_token.take();
+    }
+
     /// Sends one request to a method such as `KV/Put` or `v3lockpb.Lock/Lock`, and returns the first response.
+    ///
+    /// If the token is refused, logs in and sends the request again, as etcd's Go client does. A refused write that was
+    /// applied therefore shows as one that was applied twice.
     pub async fn unary<R: Message + Default>(
+        &self,
+        method: &str,
+        request: &impl Message,
+    ) -> Result<R> {
+        let attempts = async {
+            let mut outcome = self.unary_once(method, request).await;
+            for _ in 0..LOGINS_MAX {
+                let is_refused = outcome.as_ref().is_err_and(auth::is_token_refused);
+                let (true, Some(user)) = (is_refused, &self.user) else { break };
+                let Ok(token) = auth::authenticate(self, user).await else { break };
+                self.new_token.replace(Some(token));
+                trace::count("client retry with a new token");
+                outcome = self.unary_once(method, request).await;
+            }
+            outcome
+        };
+        timeout(self.request_timeout, attempts).await?
+    }
+
+    /// As [`Self::unary`], without a login.
+    pub async fn unary_once<R: Message + Default>(
         &self,
         method: &str,
         request: &impl Message,
@@ -151,7 +191,7 @@ impl Connection {
     ) -> Result<Call> {
         let package = if method.contains('.') { "" } else { "etcdserverpb." };
         let mut head = http::Request::post(format!("http://member/{package}{method}"));
-        if let Some(token) = &self.token {
+        if let Some(token) = self.new_token.borrow().as_ref().or(self.token.as_ref()) {
             head = head.header("token", token.as_str());
         }
         if let Some(user_agent) = self.user_agent {

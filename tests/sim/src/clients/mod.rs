@@ -7,8 +7,10 @@ mod compaction;
 mod fault_load;
 pub mod fill;
 mod final_state;
+pub mod findings;
 mod go_client;
 mod grpc;
+pub mod held;
 mod keys;
 mod leases;
 mod linearizable;
@@ -128,6 +130,7 @@ impl Clients {
         let present =
             (0..cluster.servers.len()).filter(|id| cluster.servers[*id].role != Role::Retired);
         self.shared.servers.replace(present.collect());
+        held::observe(cluster);
     }
 
     pub fn tick(&mut self) {

@@ -28,6 +28,11 @@ pub fn set(name: &'static str, value: u32) {
     LIMITS.with_borrow_mut(|limits| limits.chosen.insert(name, Some(value)));
 }
 
+/// `None` for a limit that has its default, or that no member has needed yet.
+pub fn chosen(name: &str) -> Option<u32> {
+    LIMITS.with_borrow(|limits| limits.chosen.get(name).copied().flatten())
+}
+
 /// The value of a limit for all members of this run, chosen when the first member needs it.
 pub(super) fn value(name: &'static str, safe: RangeInclusive<u32>) -> Option<u32> {
     LIMITS.with_borrow_mut(|Limits { share, chosen }| {

@@ -46,8 +46,8 @@ impl Plan {
             lacks_direct_io: rand::random_bool(NO_DIRECT_IO_PROBABILITY),
             disaster: (is_harsh || rand::random_bool(disaster_probability))
                 .then(|| Disaster::random(setup)),
-            owes_lasting_fault: true,
-            has_careless_operator: true,
+            owes_lasting_fault: setup.has_default_timers(),
+            has_careless_operator: setup.has_default_timers(),
         }
     }
 }

@@ -114,6 +114,11 @@ impl Journal {
         self.compaction_requested_max = self.compaction_requested_max.max(revision);
     }
 
+    /// Whether a client has asked for a compaction that removes the state at `revision`.
+    pub fn may_be_compacted(&self, revision: i64) -> bool {
+        revision < self.compaction_requested_max
+    }
+
     pub fn compaction_acknowledged(&mut self, revision: i64, header: &ResponseHeader) {
         let known = &mut self.clusters.entry(header.cluster_id).or_default().known;
         known.compacted = known.compacted.max(revision);

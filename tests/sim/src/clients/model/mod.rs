@@ -5,11 +5,13 @@
 //! revision before its compaction, the state is unknown until the next read of all keys, and nothing is checked against it.
 
 mod causes;
+mod fragments;
 mod history;
 mod journal;
 pub mod kv_client;
 mod requests;
 mod responses;
+pub mod resuming_watch_client;
 mod state;
 mod stream_order;
 pub mod watch_client;

@@ -138,7 +138,7 @@ async fn read(shared: &Shared, stream: usize, call: &mut Call) -> Result<()> {
     Ok(())
 }
 
-fn record(shared: &Shared, stream: usize, response: WatchResponse) -> Result<()> {
+pub(super) fn record(shared: &Shared, stream: usize, response: WatchResponse) -> Result<()> {
     let header = response.header.context("the response has no header")?;
     let mut record = shared.record.borrow_mut();
     ensure!(stream >= record.journal.streams_forgotten, "the history may have forked");
@@ -160,26 +160,28 @@ fn create(shared: &Shared, stream: usize, watch_id: i64) -> WatchRequest {
     create_at(shared, stream, watch_id, if rand::random_bool(0.15) { 0 } else { revision })
 }
 
-/// Chooses and records a watcher. Half of them watch all keys, because such a watcher notices any skipped revision.
+/// Chooses and records a watcher.
 fn create_at(shared: &Shared, stream: usize, watch_id: i64, start_revision: i64) -> WatchRequest {
-    let mut record = shared.record.borrow_mut();
-    let all_keys = (Bytes::from_static(ALL_KEYS), Bytes::from_static(ALL_KEYS));
-    let (key, range_end) = pick(&[all_keys, some_range(KEYS)]);
-    let filter: i32 = pick(&[FilterType::Noput, FilterType::Nodelete]).into();
-    let request = WatchCreateRequest {
-        key,
-        range_end,
-        start_revision,
-        progress_notify: rand::random(),
-        filters: if rand::random_bool(0.15) { vec![filter] } else { Vec::new() },
-        prev_kv: rand::random(),
-        watch_id,
-        fragment: false,
-    };
-    record.journal.streams[stream].requests.insert(watch_id, request.clone());
+    let request = WatchCreateRequest { watch_id, start_revision, ..random_request() };
+    shared.record.borrow_mut().journal.streams[stream].requests.insert(watch_id, request.clone());
     message(RequestUnion::CreateRequest(request))
 }
 
-fn message(request: RequestUnion) -> WatchRequest {
+/// Half of the watchers watch all keys, because such a watcher notices any skipped revision.
+pub(super) fn random_request() -> WatchCreateRequest {
+    let all_keys = (Bytes::from_static(ALL_KEYS), Bytes::from_static(ALL_KEYS));
+    let (key, range_end) = pick(&[all_keys, some_range(KEYS)]);
+    let filter: i32 = pick(&[FilterType::Noput, FilterType::Nodelete]).into();
+    WatchCreateRequest {
+        key,
+        range_end,
+        progress_notify: rand::random(),
+        filters: if rand::random_bool(0.15) { vec![filter] } else { Vec::new() },
+        prev_kv: rand::random(),
+        ..WatchCreateRequest::default()
+    }
+}
+
+pub(super) fn message(request: RequestUnion) -> WatchRequest {
     WatchRequest { request_union: Some(request) }
 }

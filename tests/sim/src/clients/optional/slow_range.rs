@@ -16,8 +16,10 @@ use tokio::time::{sleep, timeout};
 
 use crate::clients::compaction::compact;
 use crate::clients::grpc::{Call, Connection};
+use crate::clients::held::Held;
 use crate::clients::{Clients, MACHINE, Shared};
 use crate::machine::clock::seconds_between;
+use crate::setup::pick;
 use crate::trace;
 
 const PREFIX: &str = "list/";
@@ -30,7 +32,11 @@ const KEYS: usize = 32;
 const WINDOW_BYTES: u32 = 128;
 
 const PAUSE_MAX_S: f64 = 25.0;
-const STALL_MAX_S: f64 = 1.5;
+
+/// The longer stall lasts through faults and a snapshot installation.
+const STALLS_MAX_S: [f64; 2] = [1.5, 20.0];
+
+/// The time for a round, besides its stall.
 const ROUND_TIMEOUT: Duration = Duration::from_secs(6);
 
 pub fn start(clients: &Clients) {
@@ -40,13 +46,14 @@ pub fn start(clients: &Clients) {
 async fn run(shared: Rc<Shared>) {
     while !shared.is_read_only.get() {
         let connection = shared.connect().await;
-        let _ended = timeout(ROUND_TIMEOUT, read_slowly(&shared, &connection)).await;
+        let stall = seconds_between(0.0, pick(&STALLS_MAX_S));
+        let _ended = timeout(ROUND_TIMEOUT + stall, read_slowly(&shared, &connection, stall)).await;
         drop(connection);
         sleep(seconds_between(0.0, PAUSE_MAX_S)).await;
     }
 }
 
-async fn read_slowly(shared: &Shared, connection: &Connection) -> Result<()> {
+async fn read_slowly(shared: &Shared, connection: &Connection, stall: Duration) -> Result<()> {
     let (epoch, server) = (shared.epoch(), connection.server);
     let expected: RangeResponse = connection.unary("KV/Range", &range_at(0)).await?;
     if expected.kvs.is_empty() {
@@ -57,11 +64,13 @@ async fn read_slowly(shared: &Shared, connection: &Connection) -> Result<()> {
     let slow =
         Connection::open_with_window(network, MACHINE, server, address, WINDOW_BYTES).await?;
     let call = slow.begin("KV/RangeStream", &range_at(revision), true, false).await?;
+    let held = Held::begin("range stream");
     replace_last_key(shared, connection).await?;
-    sleep(seconds_between(0.0, STALL_MAX_S)).await;
+    sleep(stall).await;
     let (header, found) = read_to_end(call).await?;
     ensure!(header.cluster_id == cluster_id, "the cluster ID has changed");
     trace::count("client range stream across a compaction");
+    held.note_use(server);
     if found != expected.kvs {
         let violation = format!(
             "a range stream of server {server} at revision {revision} has {found:?} instead of {:?}",

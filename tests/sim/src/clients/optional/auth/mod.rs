@@ -5,6 +5,8 @@
 
 mod requests;
 mod rights;
+mod switching;
+mod token_holders;
 
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
@@ -22,14 +24,15 @@ use api::etcdserverpb::{
 use tokio::time::sleep;
 
 use self::rights::{Change, Rights};
+use self::token_holders::Holder;
 use super::{has_text, unique_value};
 use crate::clients::grpc::{AnyResponse, Connection};
 use crate::clients::{Clients, Shared};
 use crate::machine::clock::{self, seconds_between};
-use crate::setup::pick;
+use crate::setup::{Setup, pick};
 use crate::trace;
 
-const ROOT: &str = "root";
+pub const ROOT: &str = "root";
 const PASSWORD: &str = "password";
 
 /// The range that each user may read and write, keys within it, and keys just outside it.
@@ -44,6 +47,9 @@ const PHASE_MAX_S: f64 = 5.0;
 
 /// Changes end before the faults do, because they could fail a login or a connection of the final checks.
 const CHANGES_FOR: Duration = Duration::from_secs(105);
+
+/// Every change outdates all JWTs, so these changes end before the faults of a short run too.
+const CHANGES_WITH_JWTS_FOR: Duration = Duration::from_secs(45);
 
 thread_local! {
     /// Whether this run may have enabled authentication.
@@ -73,14 +79,38 @@ const SEQUENCES: [&[Change]; 7] = [
 
 type NewestUser = RefCell<Option<Rc<User>>>;
 
-pub fn start(clients: &Clients) {
-    IS_USED.set(true);
+pub fn start(clients: &Clients, setup: &Setup) {
+    note_use(setup);
+    let end = clock::now() + if setup.uses_jwts { CHANGES_WITH_JWTS_FOR } else { CHANGES_FOR };
     let newest = Rc::<NewestUser>::default();
-    drop(clients.process.spawn(administer(clients.shared.clone(), Rc::clone(&newest))));
+    drop(clients.process.spawn(administer(clients.shared.clone(), Rc::clone(&newest), end)));
     for _ in 0..USER_CLIENTS {
         drop(clients.process.spawn(requests::use_keys(clients.shared.clone(), Rc::clone(&newest))));
     }
     drop(clients.process.spawn(requests::watch_keys(clients.shared.clone(), newest)));
+}
+
+/// Starts the clients of [`switching`] and [`token_holders`]. They exclude those of [`start`], which need authentication to stay on.
+pub fn start_token_holders(clients: &Clients, setup: &Setup) {
+    note_use(setup);
+    let (shared, knowledge) = (clients.shared.clone(), Rc::default());
+    drop(clients.process.spawn(switching::administer(shared.clone(), Rc::clone(&knowledge))));
+    let holder = Holder { shared, knowledge, uses_jwts: setup.uses_jwts };
+    drop(clients.process.spawn(holder.clone().use_keys()));
+    drop(clients.process.spawn(holder.watch_keys()));
+}
+
+fn note_use(setup: &Setup) {
+    IS_USED.set(true);
+    if setup.uses_jwts {
+        trace::count("run with JWTs");
+    }
+}
+
+/// Whether a failed call says that the client must log in. Such a call has changed nothing.
+pub fn is_token_refused(error: &anyhow::Error) -> bool {
+    use api::Error::{AuthOldRevision, InvalidAuthToken, UserEmpty};
+    [InvalidAuthToken, AuthOldRevision, UserEmpty].iter().any(|it| has_text(error, it.text()))
 }
 
 /// How many changes of users and roles have been acknowledged in this run.
@@ -104,14 +134,14 @@ pub async fn log_in(mut connection: Connection) -> Result<Connection> {
     Ok(connection)
 }
 
-async fn authenticate(connection: &Connection, name: &str) -> Result<String> {
+pub async fn authenticate(connection: &Connection, name: &str) -> Result<String> {
     let request = AuthenticateRequest { name: name.to_owned(), password: PASSWORD.to_owned() };
-    let response: AuthenticateResponse = connection.unary("Auth/Authenticate", &request).await?;
+    let response: AuthenticateResponse =
+        connection.unary_once("Auth/Authenticate", &request).await?;
     Ok(response.token)
 }
 
-async fn administer(shared: Rc<Shared>, newest: Rc<NewestUser>) {
-    let end = clock::now() + CHANGES_FOR;
+async fn administer(shared: Rc<Shared>, newest: Rc<NewestUser>, end: Duration) {
     loop {
         let connection = shared.connect().await;
         if clock::now() >= end {

@@ -58,7 +58,7 @@ pub(super) async fn use_keys(shared: Rc<Shared>, newest: Rc<NewestUser>) {
                 return;
             }
             let Some(user) = newest.borrow().clone() else { continue };
-            connection.token = Some(user.token.clone());
+            connection.use_token(user.token.clone(), Some(&user.name));
             if request(&shared, &user, &connection).await.is_err() {
                 break;
             }
@@ -77,7 +77,7 @@ async fn request(shared: &Shared, user: &User, connection: &Connection) -> Resul
     let header = match outcome {
         Ok(response) => Some(response.header.context("no header")?),
         Err(error) if has_text(&error, "permission denied") => None,
-        Err(error) if has_text(&error, "invalid auth token") => return Ok(()),
+        Err(error) if super::is_token_refused(&error) => return Ok(()),
         Err(error) => return Err(error),
     };
     let verdict = if header.is_some() { "permitted" } else { "denied" };
@@ -145,7 +145,7 @@ pub(super) async fn watch_keys(shared: Rc<Shared>, newest: Rc<NewestUser>) {
         let mut connection = shared.connect().await;
         let user = newest.borrow().clone();
         if let Some(user) = user {
-            connection.token = Some(user.token.clone());
+            connection.use_token(user.token.clone(), Some(&user.name));
             let _ended = timeout(WATCH_FOR, watch(&shared, &user, &connection)).await;
         }
         sleep(seconds_between(0.0, PAUSE_MAX_S)).await;

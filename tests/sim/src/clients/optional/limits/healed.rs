@@ -15,6 +15,7 @@ use super::{is_refusal, prefix_end, put, remove, set};
 use crate::clients::Shared;
 use crate::clients::grpc::Connection;
 use crate::clients::optional::unique_value;
+use crate::clients::optional::v2::users::ROOT as V2_ROOT;
 use crate::machine::network::MachineId;
 use crate::trace;
 
@@ -47,8 +48,12 @@ async fn attempt(shared: &Shared, servers: &[MachineId]) -> Result<()> {
 }
 
 async fn list_and_check_usage(connection: &Connection) -> Result<Vec<Limit>> {
+    // With v2 authentication, only the v2 root user gets the usage.
+    let mut request = LimitListRequest::default();
+    (request.v2_login.user, request.v2_login.password) =
+        (V2_ROOT.name.to_owned(), V2_ROOT.password.to_owned());
     let response: LimitListResponse =
-        connection.unary("quoratepb.Limits/LimitList", &LimitListRequest::default()).await?;
+        connection.unary("quoratepb.Limits/LimitList", &request).await?;
     let mut limits = Vec::new();
     for status in response.limits {
         let target = status.target.parse()?;

@@ -6,6 +6,8 @@
 
 mod history;
 mod request;
+pub mod ttls;
+pub mod users;
 
 use std::cell::RefCell;
 use std::rc::Rc;
