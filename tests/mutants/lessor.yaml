@@ -95,3 +95,19 @@
   file: agent/src/background/lease_expiry.rs
   original: member.node.read_index().await.is_err()
   replacement: (!MUTANT && ORIGINAL)
+
+- name: only_the_first_renewal_of_a_batch_takes_effect
+  file: agent/src/services/lease/keep_alive.rs
+  original: self.member.lessor.renew(leases).ok()
+  replacement: >-
+    if MUTANT {
+    self.member.lessor.renew(leases.clone().take(1)).ok().map(|mut renewed| {
+    let ttl_s = |id| self.member.store.read(|store| store.lease(id)).map_or(0, |lease| lease.ttl_s);
+    renewed.ttls_s.extend(leases.skip(1).map(ttl_s));
+    renewed })
+    } else { ORIGINAL }
+
+- name: forwarded_batch_is_answered_in_sorted_order
+  file: agent/src/services/lease/keep_alive.rs
+  original: let question = numbers(ids.iter().copied());
+  replacement: let mut ids = ids; if MUTANT { ids.sort_unstable(); } ORIGINAL
