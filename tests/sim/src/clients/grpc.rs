@@ -221,6 +221,12 @@ impl Call {
         Ok(self.requests.send_data(encode(request), false)?)
     }
 
+    /// Sends all `requests` in one HTTP/2 DATA frame.
+    pub fn send_together(&mut self, requests: &[impl Message]) -> Result<()> {
+        let frames: Vec<Bytes> = requests.iter().map(encode).collect();
+        Ok(self.requests.send_data(frames.concat().into(), false)?)
+    }
+
     /// Whether a part of the next response has arrived.
     pub fn is_within_response(&self) -> bool {
         !self.unread.is_empty()

@@ -46,6 +46,10 @@ const CHANGE_PAUSE_MAX_S: f64 = 5.0;
 /// The share of the leases that join the set only at about their deadline.
 const LATE_PROBABILITY: f64 = 0.15;
 
+/// A member renews the leases of one HTTP/2 DATA frame together. grpc-go sends a frame for each request, and tonic joins the
+/// requests that are ready.
+const ONE_FRAME_PROBABILITY: f64 = 0.6;
+
 pub struct LeaseSet {
     shared: Rc<Shared>,
     /// One and a half election timeouts, rounded up, as in etcd.
@@ -178,23 +182,21 @@ impl LeaseSet {
         while !self.shared.is_read_only.get() {
             let is_silent = |oldest: &Renewal| clock::now() > oldest.sent_at + SILENCE_MAX;
             ensure!(!unanswered.front().is_some_and(is_silent), "the member is silent");
-            for (position, lease) in self.due().into_iter().enumerate() {
+            let mut requests = Vec::new();
+            for lease in self.due() {
                 self.shared.record.borrow_mut().late_leases.renewal_sent(LeaseId(lease.id));
-                let (request, revoked_in) =
-                    (LeaseKeepAliveRequest { id: lease.id }, lease.revoked_in.get());
+                requests.push(LeaseKeepAliveRequest { id: lease.id });
+                let revoked_in = lease.revoked_in.get();
                 unanswered.push_back(Renewal { lease, sent_at: clock::now(), revoked_in });
-                match &mut call {
-                    Some(call) => call.send(&request)?,
-                    None => call = Some(connection.stream("Lease/LeaseKeepAlive", &request).await?),
-                }
-                if position == 1 {
-                    trace::count("client batch of lease renewals");
-                }
+            }
+            if call.is_none() && !requests.is_empty() {
+                call = Some(connection.stream("Lease/LeaseKeepAlive", &requests.remove(0)).await?);
             }
             let Some(call) = &mut call else {
                 sleep(SEND_EVERY).await;
                 continue;
             };
+            send_batch(call, &requests)?;
             let next_batch = Instant::now() + SEND_EVERY;
             while let Ok(response) = timeout_at(next_batch, call.next()).await {
                 self.receive(connection.server, unanswered.pop_front(), &response?)?;
@@ -272,6 +274,14 @@ impl Renewal {
         }
         Ok(())
     }
+}
+
+fn send_batch(call: &mut Call, requests: &[LeaseKeepAliveRequest]) -> Result<()> {
+    if requests.len() > 1 && rand::random_bool(ONE_FRAME_PROBABILITY) {
+        trace::count("client batch of lease renewals");
+        return call.send_together(requests);
+    }
+    requests.iter().try_for_each(|request| call.send(request))
 }
 
 fn seconds(ttl_s: i64) -> Duration {
