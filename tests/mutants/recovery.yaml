@@ -33,3 +33,16 @@
   replacement: |-
     let chosen = if MUTANT { ranks.min() } else { ranks.max() };
     match chosen {
+
+- name: recovery_disables_authentication
+  file: crates/raft/src/bootstrap/recovery/rebuild.rs
+  original: self.supersede(&machine)?;
+  replacement: |-
+    if MUTANT {
+        let id = store::CommandId { member: MemberId(own), sequence: 0 };
+        let disable = store::Command::new(id, store::Op::Auth(store::AuthOp::Disable));
+        let log_id = log_id(self.last().term, self.last().index);
+        let entry = Entry { log_id, payload: EntryPayload::Normal(disable) };
+        machine.apply_all(stream::iter([Ok((entry, None))])).await?;
+    }
+    ORIGINAL

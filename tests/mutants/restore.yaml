@@ -20,3 +20,8 @@
   file: crates/raft/src/bootstrap/join/decide/restore.rs
   original: responding < needed
   replacement: responding + usize::from(MUTANT) < needed
+
+- name: new_cluster_repeats_v2_indexes
+  file: crates/storage/src/backend/handle/stored.rs
+  original: v2::skip_indexes(&connection, revision.abs_diff(current)).map_err(at)?;
+  replacement: if !MUTANT { ORIGINAL }

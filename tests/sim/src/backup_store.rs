@@ -8,6 +8,7 @@ use std::io::{self, Cursor};
 use std::os::unix::process::ExitStatusExt;
 use std::path::PathBuf;
 use std::process::{Command, ExitStatus, Output};
+use std::rc::Rc;
 use std::{fs, iter};
 
 use agent::member::Member;
@@ -19,8 +20,8 @@ use prost::Message;
 use raft::BackupOwner;
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
-use store::Store as MemberStore;
 
+use crate::contents::Contents;
 use crate::trace;
 
 /// The value of `--restore-from` and `--initial-backup`.
@@ -28,6 +29,9 @@ pub const LOCATION: &str = "backups";
 
 /// The wait status of a process that has exited with code 1.
 const FAILED: i32 = 1 << 8;
+
+/// The revision of the only write in [`foreign_file`].
+const FOREIGN_REVISION: i64 = 2;
 
 thread_local! {
     static STORE: RefCell<Store> = RefCell::default();
@@ -45,11 +49,10 @@ struct Store {
 pub struct Backup {
     pub file: PathBuf,
     pub revision: i64,
-    /// See [`describe`].
-    pub contents: Vec<String>,
+    /// What a restore must keep.
+    pub contents: Rc<Contents>,
+    pub cluster: u64,
     timeline: u64,
-    cluster: u64,
-    v2_index: u64,
     /// The backup is listed, and a restore falls back on an earlier one.
     is_damaged: bool,
 }
@@ -92,8 +95,7 @@ pub fn save(member: &Member) -> Result<()> {
     let mut bytes = written.map_err(|error| anyhow!("{error}"))?.sink.into_inner();
     bytes.extend_from_slice(&Sha256::digest(&bytes));
     let (cluster, revision) = (member.node.cluster_id(), member.store.current_revision());
-    let v2_index = member.store.read(|store| store.v2().index().0);
-    let contents = member.store.read(describe);
+    let contents = Rc::new(Contents::of(&member.store).without_alarms());
     trace::count("operator backup");
     trace::note(format!("operator: saves a backup at revision {revision}"));
     STORE.with_borrow_mut(|Store { backups, .. }| {
@@ -101,34 +103,18 @@ pub fn save(member: &Member) -> Result<()> {
         fs::write(&file, bytes)?;
         let timeline =
             backups.last().map_or(1, |it| it.timeline + u64::from(it.cluster != cluster));
-        backups.push(Backup {
-            file,
-            revision,
-            contents,
-            timeline,
-            cluster,
-            v2_index,
-            is_damaged: false,
-        });
+        backups.push(Backup { file, revision, contents, timeline, cluster, is_damaged: false });
         Ok(())
     })
 }
 
 /// Writes the snapshot of an unrelated cluster, which has one key. The file is not in the store.
 pub fn foreign_file() -> Result<PathBuf> {
-    const REVISION: i64 = 2;
-    let pair = KeyValue {
-        key: "staging".into(),
-        create_revision: REVISION,
-        mod_revision: REVISION,
-        version: 1,
-        ..KeyValue::default()
-    };
     // etcd's row key: the main revision, an underscore, and the position in the transaction.
-    let row_key = [&REVISION.to_be_bytes()[..], b"_", &[0; 8]].concat();
+    let row_key = [&FOREIGN_REVISION.to_be_bytes()[..], b"_", &[0; 8]].concat();
     let mut database = bolt::Writer::new(Cursor::new(Vec::<u8>::new()))?;
     let mut keys = database.bucket(b"key")?;
-    keys.put(&row_key, &pair.encode_to_vec())?;
+    keys.put(&row_key, &foreign_pair().encode_to_vec())?;
     keys.finish()?;
     database.bucket(b"meta")?.finish()?;
     let mut bytes = database.finish()?.sink.into_inner();
@@ -138,20 +124,27 @@ pub fn foreign_file() -> Result<PathBuf> {
     Ok(file)
 }
 
-/// The parts of the state that a restore must keep, one text for each.
-pub fn describe(store: &MemberStore) -> Vec<String> {
-    let leases = store.leases().into_iter();
-    let leases = leases.map(|(id, ttl_s)| (id.0, ttl_s, store.lease_keys(id).count()));
-    let auth = store.auth();
-    let users = auth.users().map(|user| (&user.name, &user.roles));
-    let roles = auth.roles().map(|role| (&role.name, &role.permissions));
-    vec![
-        format!("{} keys", store.keys_total()),
-        format!("the leases (ID, TTL, keys) {:?}", Vec::from_iter(leases)),
-        format!("authentication enabled: {}", auth.is_enabled()),
-        format!("the users {:?}", Vec::from_iter(users)),
-        format!("the roles {:?}", Vec::from_iter(roles)),
-    ]
+/// The state in [`foreign_file`].
+pub fn foreign_contents() -> Contents {
+    Contents::with_only(foreign_pair())
+}
+
+fn foreign_pair() -> KeyValue {
+    KeyValue {
+        key: "staging".into(),
+        create_revision: FOREIGN_REVISION,
+        mod_revision: FOREIGN_REVISION,
+        version: 1,
+        ..KeyValue::default()
+    }
+}
+
+/// Newest first, and the damaged ones last.
+pub fn all() -> Vec<Backup> {
+    let mut backups: Vec<Backup> =
+        STORE.with_borrow(|store| store.backups.iter().rev().cloned().collect());
+    backups.sort_by_key(|backup| backup.is_damaged);
+    backups
 }
 
 /// The backup that a restore takes.
@@ -212,7 +205,8 @@ impl Store {
                 member.restore(backup.file.clone())?.run()?;
                 trace::count("member restores a backup");
                 let mut printed = backup.json();
-                printed["v2_index"] = json!(Some(backup.v2_index).filter(|index| *index > 0));
+                printed["v2_index"] =
+                    json!(Some(backup.contents.v2_index).filter(|index| *index > 0));
                 printed
             }
         })

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use store::MemberId;
 
 use crate::cluster::Cluster;
-use crate::excuse::{DurableRevisions, Excuse};
+use crate::excuse::{DurableRevisions, Excuse, Survival};
 use crate::machine::network::MachineId;
 use crate::server::{Role, Server};
 use crate::setup::quorum;
@@ -32,7 +32,9 @@ pub struct Damage {
     pub restored_revision: Option<i64>,
     pub durable: DurableRevisions,
     pub excuse: Option<Excuse>,
-    past_excuses: Vec<Excuse>,
+    has_ended_excuse: bool,
+    /// A disk or a backup may still hold the lost side of an earlier fork, which has other writes above this revision.
+    forked_revision: Option<i64>,
     /// The cluster need not heal by itself.
     pub may_need_operator: bool,
 }
@@ -139,27 +141,37 @@ impl Damage {
         self.excuse.is_some_and(|it| it.may_fork)
     }
 
+    /// Whether there is an excuse, or destroyed copies that the next observation has yet to judge.
+    pub fn may_lose_writes(&self) -> bool {
+        let is_destroyed = |loss: &Loss| loss.kind >= LossKind::Destroyed;
+        self.excuse.is_some()
+            || self.recent.has_new_loss && self.recent.losses.values().any(is_destroyed)
+    }
+
     /// Whether this run has excused any write.
     pub fn has_excused(&self) -> bool {
-        self.excuse.is_some() || !self.past_excuses.is_empty()
+        self.excuse.is_some() || self.has_ended_excuse
     }
 
-    pub fn may_have_forked(&self) -> bool {
-        self.excuse.iter().chain(&self.past_excuses).any(|it| it.may_fork)
+    /// Whether an excuse has ended during which members really applied two histories.
+    pub fn has_forked(&self) -> bool {
+        self.forked_revision.is_some()
     }
 
-    /// A disk or a backup may still hold the lost side of an earlier fork, which has other writes above this revision.
     fn unforked_revision(&self) -> i64 {
-        let forks = self.past_excuses.iter().filter(|it| it.may_fork);
-        forks.map(|it| it.kept_revision).fold(i64::MAX, i64::min)
+        self.forked_revision.unwrap_or(i64::MAX)
     }
 
     /// For a cluster that is healthy again.
-    pub fn end_excuse(&mut self) {
-        if let Some(Excuse { kept_revision, .. }) = self.excuse {
-            trace::note(format!("the excuse for the writes after revision {kept_revision} ends"));
-            self.past_excuses.extend(self.excuse.take());
+    pub fn end_excuse(&mut self, survival: &Survival) {
+        let kept_revision = survival.excuse.kept_revision;
+        trace::note(format!("the excuse for the writes after revision {kept_revision} ends"));
+        for (cluster, fork) in &survival.forks {
+            trace::count("fork that has ended");
+            trace::note(format!("cluster {cluster:x} had forked after revision {}", fork.revision));
+            self.forked_revision = Some(self.unforked_revision().min(fork.revision));
         }
+        (self.excuse, self.has_ended_excuse) = (None, true);
     }
 
     pub fn copied(&mut self, copy: MachineId, original: MachineId) {

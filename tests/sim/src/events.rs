@@ -10,6 +10,8 @@ use crate::machine::network::MachineId;
 thread_local! {
     /// The simulation empties this queue at every observation.
     static EVENTS: RefCell<Vec<Event>> = const { RefCell::new(Vec::new()) };
+    /// The inheritance rule empties this queue after every tick.
+    static REPLACEMENTS: RefCell<Vec<Replacement>> = const { RefCell::new(Vec::new()) };
     static RUNNING: Cell<MachineId> = const { Cell::new(0) };
     /// The action of each machine's latest startup decision.
     static LAST_ACTIONS: RefCell<BTreeMap<MachineId, String>> = RefCell::default();
@@ -19,6 +21,14 @@ thread_local! {
 pub struct Decision {
     pub directory: String,
     pub action: String,
+}
+
+/// A recovery on `machine` has built `cluster` from data of `parent`.
+#[derive(Clone, Copy)]
+pub struct Replacement {
+    pub machine: MachineId,
+    pub parent: u64,
+    pub cluster: u64,
 }
 
 pub enum Event {
@@ -42,7 +52,13 @@ pub enum Event {
 
 /// Starts to record the members' milestones.
 pub fn start() {
-    Milestone::observe(|milestone| add(Event::Milestone(RUNNING.get(), milestone)));
+    Milestone::observe(|milestone| {
+        let machine = RUNNING.get();
+        if let Milestone::Replaced { parent, cluster } = milestone {
+            REPLACEMENTS.with_borrow_mut(|all| all.push(Replacement { machine, parent, cluster }));
+        }
+        add(Event::Milestone(machine, milestone));
+    });
 }
 
 /// Attributes the following milestones to a machine.
@@ -67,6 +83,11 @@ pub fn machine_deciding(action: &str) -> Option<MachineId> {
 
 pub fn clear_last_actions() {
     LAST_ACTIONS.with_borrow_mut(BTreeMap::clear);
+}
+
+/// The replacements since the last call.
+pub fn take_replacements() -> Vec<Replacement> {
+    REPLACEMENTS.take()
 }
 
 /// The events since the last call.

@@ -3,7 +3,10 @@
 use std::collections::BTreeMap;
 
 use crate::cluster::Cluster;
+use crate::contents::Contents;
+use crate::lineage;
 use crate::machine::network::MachineId;
+use crate::state::Fork;
 
 /// Lasts from the fault until the cluster is healthy again.
 #[derive(Clone, Copy, Debug)]
@@ -14,10 +17,38 @@ pub struct Excuse {
     pub kept_revision: i64,
 }
 
-impl Excuse {
-    /// Whether a response of `cluster` at `revision` may be void, now that the cluster `surviving` serves.
-    pub fn covers(self, cluster: u64, revision: i64, surviving: Option<u64>) -> bool {
-        revision > self.kept_revision && (self.may_fork || Some(cluster) != surviving)
+/// What has become of the writes that an [`Excuse`] allowed to be lost.
+pub struct Survival {
+    pub excuse: Excuse,
+    /// The ID and the state of the cluster that serves now; `None` if none is healthy.
+    pub surviving: Option<(u64, Contents)>,
+    /// By cluster ID. Empty if the members have applied only one history under each ID, whatever the excuse allowed.
+    pub forks: BTreeMap<u64, Fork>,
+}
+
+impl Survival {
+    /// The surviving cluster has all writes that `cluster` has acknowledged up to this revision.
+    pub fn last_revision(&self, cluster: u64) -> i64 {
+        let kept = self.surviving.as_ref().and_then(|(id, _)| lineage::kept(cluster, *id));
+        let inherited = kept.map_or(0, |kept| kept.revision);
+        let shared = self.forks.get(&cluster).map_or(i64::MAX, |fork| fork.revision);
+        inherited.min(shared).max(self.excuse.kept_revision)
+    }
+
+    /// Whether a write that `cluster` has acknowledged is lost. After a fork, that includes every overwritten value.
+    pub fn has_lost_write(&self, cluster: u64, key: &str, value: &str, revision: i64) -> bool {
+        let keys = self.surviving.as_ref().and_then(|(_, contents)| contents.keys.as_ref());
+        let is_present = keys.and_then(|keys| keys.get(key.as_bytes())).is_some_and(|pair| {
+            pair.mod_revision == revision && pair.value.trim_ascii_end() == value.as_bytes()
+        });
+        revision > self.last_revision(cluster) && !is_present
+    }
+
+    /// Whether a read of `cluster` may have seen a lost history. The lost side of a fork also serves the last shared
+    /// revision, after the other side has passed it.
+    pub fn has_lost_read(&self, cluster: u64, revision: i64) -> bool {
+        let last = self.last_revision(cluster);
+        revision > last || revision == last && self.forks.contains_key(&cluster)
     }
 }
 

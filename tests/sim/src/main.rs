@@ -4,6 +4,7 @@
 //! | Layer | Holds |
 //! |---|---|
 //! | `entropy`, `huge_pages`, `machine`, `guards`, `trace`, `events` | seeded randomness; time, network, disks, threads and processes; the timeline |
+//! | `contents`, `lineage` | a copy of the replicated state, and the state with which each cluster began |
 //! | `setup`, `space`, `backup_store`, `pod`, `server`, `cluster` | members, and what starts them |
 //! | `state`, `health`, `excuse`, `damage`, `operator`, `faults`, `availability`, `intact_disks`, `late_leases`, `progress`, `restrictions`, `clients`, `service`, `rules` | what is done to a cluster, and what must hold |
 //! | `simulation`, `log_workload`, `random_run`, `space_run`, `scenarios` | one run |
@@ -14,6 +15,7 @@ mod backup_store;
 mod batch;
 mod clients;
 mod cluster;
+mod contents;
 mod damage;
 mod entropy;
 mod events;
@@ -24,6 +26,7 @@ mod health;
 mod huge_pages;
 mod intact_disks;
 mod late_leases;
+mod lineage;
 mod log_workload;
 mod machine;
 mod operator;

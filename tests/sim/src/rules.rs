@@ -4,6 +4,7 @@
 //! clients' history does.
 
 mod decisions;
+mod inheritance;
 mod succession;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -12,6 +13,7 @@ use std::time::Duration;
 use raft::{Milestone, RemovalReason};
 use store::MemberId;
 
+pub use self::inheritance::Inheritance;
 pub use self::succession::Predecessor;
 use crate::cluster::{Cluster, QUORUM_LOSS_AFTER};
 use crate::damage::Damage;
@@ -56,6 +58,8 @@ pub const NAMES: &[&str] = &[
     state::SAME_STATE_RULE,
     state::STORED_STATE_RULE,
     state::SYNCED_DATABASE_RULE,
+    inheritance::SURVIVOR_RULE,
+    inheritance::BACKUP_RULE,
     REPLACEMENT,
     SURVIVOR,
     RECOVERY,
@@ -145,8 +149,8 @@ impl Rules {
 
     /// Checks each recovered cluster when it is first seen.
     fn check_new_clusters(&mut self, facts: &Facts<'_>) -> Result<(), String> {
-        // After a fork or a restore, the same member ID may begin an unrelated cluster.
-        if facts.damage.may_have_forked() || facts.damage.is_restored() {
+        // In a fork or after a restore, the same member ID may begin an unrelated cluster.
+        if facts.damage.may_fork() || facts.damage.is_restored() {
             self.predecessors.clear();
         }
         for (id, state) in &self.last_states {

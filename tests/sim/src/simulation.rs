@@ -11,7 +11,10 @@ mod plan;
 mod recurring_fault;
 mod restore_attempt;
 
+use std::ops::Range;
 use std::time::Duration;
+
+use agent::member::Member;
 
 pub use self::disaster::{Disaster, RestoreMethod, SMALL_DISK_FREE_BYTES};
 pub use self::healing::Ending;
@@ -19,16 +22,18 @@ use self::plan::Plan;
 use crate::availability::Availability;
 use crate::clients::{Clients, findings, held};
 use crate::cluster::Cluster;
+use crate::contents::Contents;
 use crate::damage::{Conditions, Damage};
 use crate::events::{self, Event};
+use crate::excuse::Survival;
 use crate::faults::{Fault, Repair};
-use crate::intact_disks::IntactDisks;
+use crate::intact_disks::{IntactDisks, follow_disks};
 use crate::machine::clock::{self, TICK};
 use crate::machine::network::MachineId;
 use crate::operator::restore;
 use crate::progress::Progress;
 use crate::restrictions::{self, Restrictions};
-use crate::rules::{Facts, Rules};
+use crate::rules::{Facts, Inheritance, Rules};
 use crate::server::{Role, Server};
 use crate::setup::{Platform, Setup};
 use crate::state::StateChecker;
@@ -56,6 +61,7 @@ pub struct Simulation {
     /// `None` in a script, which may damage disks without a fault.
     intact_disks: Option<IntactDisks>,
     rules: Rules,
+    inheritance: Inheritance,
     state: StateChecker,
     progress: Progress,
     restrictions: Restrictions,
@@ -91,6 +97,7 @@ impl Simulation {
             availability: Availability::default(),
             intact_disks: None,
             rules: Rules::default(),
+            inheritance: Inheritance::default(),
             state: StateChecker::default(),
             progress: Progress::default(),
             restrictions: Restrictions::default(),
@@ -125,10 +132,9 @@ impl Simulation {
         trace::count(format!("fault {}", fault.kind()));
         trace::note(format!("fault begins: {fault:?}"));
         self.check_before_excuse(&fault);
-        self.intact_disks.iter_mut().for_each(|it| it.note_fault(&fault));
-        self.state.has_damaged_disk |= matches!(fault, Fault::FlipBit(_));
         let known = self.cluster.servers.len();
         let repair = fault.clone().inject(&mut self.cluster, &mut self.damage);
+        self.note_disk_damage(&fault, known..self.cluster.servers.len());
         let mut record = self.clients.record();
         match &fault {
             Fault::WipeDisk(ids) => ids.iter().for_each(|id| record.raise_floor(*id)),
@@ -145,6 +151,15 @@ impl Simulation {
             repair,
         });
         self.clients.follow(&self.cluster);
+    }
+
+    /// `added` are the servers that the fault has created.
+    fn note_disk_damage(&mut self, fault: &Fault, added: Range<MachineId>) {
+        self.intact_disks.iter_mut().for_each(|it| it.note_fault(fault, added.clone()));
+        if let Fault::FlipBit(id) = fault {
+            self.state.flipped_disks.insert(*id);
+        }
+        follow_disks(&mut self.state.flipped_disks, fault, added);
     }
 
     /// Whether `fault` can begin now. A swap is undone by swapping again, so its disks must stay as they are.
@@ -242,13 +257,19 @@ impl Simulation {
     /// Checks the clients' record, without the responses that are excused.
     fn check_record(&self) -> Result<(), String> {
         let mut record = self.clients.record();
-        if let Some(excuse) = self.damage.excuse {
-            let leader = self.cluster.leader().filter(|_| self.is_healthy());
-            let surviving = leader
-                .and_then(|id| self.cluster.servers[id].with_member(|it| it.node.cluster_id()));
-            record.apply_excuse(excuse, surviving)?;
+        if let Some(survival) = self.survival() {
+            record.apply_excuse(&survival)?;
         }
         record.check()
+    }
+
+    /// `None` without an excuse.
+    fn survival(&self) -> Option<Survival> {
+        let excuse = self.damage.excuse?;
+        let leader = self.cluster.leader().filter(|_| self.is_healthy());
+        let read = |member: &Member| (member.node.cluster_id(), Contents::of(&member.store));
+        let surviving = leader.and_then(|id| self.cluster.servers[id].with_member(read));
+        Some(Survival { excuse, surviving, forks: self.state.forks() })
     }
 
     fn require(&self, outcome: Result<(), String>) {
@@ -259,6 +280,9 @@ impl Simulation {
         self.clients.tick();
         self.cluster.tick();
         self.state.check_tick(&self.cluster);
+        let inherited =
+            self.inheritance.check(&self.cluster, &self.state, self.damage.may_lose_writes());
+        self.require(inherited);
         clock::advance();
         self.end_faults_due(clock::now());
         if is_multiple(OBSERVE_EVERY_MS) {
@@ -280,19 +304,21 @@ impl Simulation {
                 self.damage.judge_swap(&self.cluster, [one, other]);
             }
         }
-        let verdict = self.state.take_verdict(&self.cluster);
-        if !self.damage.may_have_forked() {
-            self.require(verdict);
-        }
+        let verdict = self.state.take_verdict(&self.cluster, self.damage.may_fork());
+        self.require(verdict);
         self.shedding_starts.observe(&self.cluster);
         held::observe(&self.cluster);
-        self.require(findings::take_outcome(self.damage.may_fork()));
+        let finding = findings::take_outcome();
+        if !self.damage.may_fork() && !self.damage.has_forked() {
+            self.require(finding);
+        }
         self.settle_excuse();
         self.back_up();
         self.check_availability();
         self.check_copies();
-        if let Some(disks) = self.intact_disks.as_ref().filter(|_| !self.damage.may_have_forked()) {
-            self.require(disks.check(&self.cluster));
+        if let Some(disks) = &mut self.intact_disks {
+            let outcome = disks.check(&self.cluster, self.damage.may_fork());
+            self.require(outcome);
         }
         let restricted = self.restrictions.check(&self.cluster);
         self.require(restricted);
@@ -310,9 +336,11 @@ impl Simulation {
         if (clock::now() - since).as_millis().is_multiple_of(STEADY.as_millis()) {
             self.damage.durable.sample(&self.cluster);
         }
-        if self.is_healthy() && self.damage.excuse.is_some() {
+        let is_settled = self.is_healthy() && clock::now() >= self.state.contradicted_at + STEADY;
+        if is_settled && let Some(survival) = self.survival() {
             self.require(self.check_record());
-            self.damage.end_excuse();
+            self.damage.end_excuse(&survival);
+            self.state.end_forks();
         }
     }
 

@@ -4,7 +4,7 @@
 use std::rc::Rc;
 use std::time::Duration;
 
-use anyhow::{Result, ensure};
+use anyhow::{Context, Result, ensure};
 use api::etcdserverpb::{
     LeaseGrantRequest, LeaseGrantResponse, LeaseKeepAliveRequest, LeaseKeepAliveResponse,
     LeaseRevokeRequest, LeaseRevokeResponse,
@@ -94,15 +94,17 @@ async fn renew_until_error(shared: &Shared, server: MachineId, id: i64) -> Resul
     }
 }
 
-/// Grants the lease and attaches its key.
-pub async fn grant(session: &Session<'_>, lease: &Lease) -> Result<()> {
+/// Grants the lease and attaches its key. Returns the cluster ID.
+pub async fn grant(session: &Session<'_>, lease: &Lease) -> Result<u64> {
     session.shared.record.borrow_mut().late_leases.used(LeaseId(lease.id));
     lease_promises::forget(LeaseId(lease.id));
     let (sent, request) = (Instant::now(), LeaseGrantRequest { ttl: lease.ttl_s, id: lease.id });
     let granted: LeaseGrantResponse =
         session.connection.unary("Lease/LeaseGrant", &request).await?;
-    note_valid(session.shared, lease, sent, granted.ttl);
-    session.put(&lease.key, lease.id).await
+    let cluster = granted.header.context("no header")?.cluster_id;
+    note_valid(session.shared, cluster, lease, sent, granted.ttl);
+    session.put(&lease.key, lease.id).await?;
+    Ok(cluster)
 }
 
 /// Revokes at once, or so late that the revocation races with expiry.
@@ -115,7 +117,7 @@ async fn revoke(session: &Session<'_>, lease: &Lease) -> Result<()> {
     let request = LeaseRevokeRequest { id: lease.id };
     let _: LeaseRevokeResponse = session.connection.unary("Lease/LeaseRevoke", &request).await?;
     trace::count("client lease revocation");
-    if rand::random() && renew(session, &mut None, lease.id).await? > 0 {
+    if rand::random() && renew(session, &mut None, lease.id).await?.1 > 0 {
         let text = format!("{} was renewed after its revocation", lease.key);
         session.shared.record.borrow_mut().lease_violation(&lease.key, text);
     }
@@ -134,14 +136,17 @@ async fn keep_alive(session: &mut Session<'_>, lease: &Lease) {
         }
         let sent = Instant::now();
         match renew(session, &mut call, lease.id).await {
-            Ok(ttl_s) if ttl_s > 0 => note_valid(shared, lease, sent, ttl_s),
-            Ok(_) => return shared.record.borrow_mut().lease_is_gone(&lease.key),
+            Ok((cluster, ttl_s)) if ttl_s > 0 => note_valid(shared, cluster, lease, sent, ttl_s),
+            Ok((cluster, _)) => {
+                return shared.record.borrow_mut().lease_is_gone(cluster, &lease.key);
+            }
             Err(_) => (session.connection, call) = (shared.connect().await, None),
         }
     }
 }
 
-async fn renew(session: &Session<'_>, call: &mut Option<Call>, id: i64) -> Result<i64> {
+/// Returns the cluster ID and the TTL in seconds.
+async fn renew(session: &Session<'_>, call: &mut Option<Call>, id: i64) -> Result<(u64, i64)> {
     session.shared.record.borrow_mut().late_leases.renewal_sent(LeaseId(id));
     let (sent_at, request) = (clock::now(), LeaseKeepAliveRequest { id });
     let call = match call {
@@ -152,12 +157,13 @@ async fn renew(session: &Session<'_>, call: &mut Option<Call>, id: i64) -> Resul
     session.shared.record.borrow_mut().late_leases.renewal_answered(LeaseId(id));
     trace::count("client lease renewal");
     lease_promises::note(sent_at, &response);
-    Ok(response.ttl)
+    Ok((response.header.context("no header")?.cluster_id, response.ttl))
 }
 
-fn note_valid(shared: &Shared, lease: &Lease, sent: Instant, ttl_s: i64) {
-    shared
-        .record
-        .borrow_mut()
-        .lease_is_valid(lease.key.clone(), sent + Duration::from_secs(ttl_s.unsigned_abs()));
+fn note_valid(shared: &Shared, cluster: u64, lease: &Lease, sent: Instant, ttl_s: i64) {
+    shared.record.borrow_mut().lease_is_valid(
+        cluster,
+        lease.key.clone(),
+        sent + Duration::from_secs(ttl_s.unsigned_abs()),
+    );
 }

@@ -12,6 +12,7 @@ mod go_client;
 mod grpc;
 pub mod held;
 mod keys;
+mod lease_record;
 mod leases;
 mod linearizable;
 mod mix;
@@ -255,11 +256,6 @@ impl Shared {
     /// Sleeps for `duration`, after the end of a lull.
     async fn pause(&self, duration: Duration) {
         sleep(self.lull_left() + duration).await;
-    }
-
-    /// See [`Record::epoch`].
-    fn epoch(&self) -> usize {
-        self.record.borrow().epoch
     }
 
     fn lull_left(&self) -> Duration {

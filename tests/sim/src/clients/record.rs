@@ -1,6 +1,7 @@
 //! What the clients have seen, and the promises that it must keep.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use api::etcdserverpb::ResponseHeader;
@@ -8,11 +9,13 @@ use quorate_tests::{History, Operation, Outcome};
 use tokio::time::Instant;
 
 use super::grpc::REQUEST_TIMEOUT;
+use super::lease_record::LeaseRecord;
 use super::model::{self, Journal};
-use crate::excuse::Excuse;
+use crate::excuse::Survival;
 use crate::late_leases::LateLeases;
-use crate::machine::clock::{self, TICK};
+use crate::machine::clock;
 use crate::machine::network::MachineId;
+use crate::trace;
 
 #[derive(Default)]
 pub struct Record {
@@ -24,16 +27,14 @@ pub struct Record {
     written_keys: BTreeSet<String>,
     /// The puts of `written_keys` that watchers have seen, by cluster ID and revision.
     events: BTreeMap<(u64, i64), BTreeSet<(String, String)>>,
-    /// By the lease's key: until when a grant or renewal has promised it, and when it was first seen to be gone.
-    leases: BTreeMap<String, (Option<Instant>, Option<Instant>)>,
+    /// By the lease's key.
+    leases: BTreeMap<String, LeaseRecord>,
     /// By server: the highest acknowledged revision when it got its empty disk.
     floors: BTreeMap<MachineId, i64>,
-    /// The first wrong response that the loss of writes would explain.
-    stale_response: Option<String>,
-    /// The keys of the leases that have existed during an excuse.
-    excused_leases: BTreeSet<String>,
-    /// The number of excuses so far. A client must drop the expectations of an earlier epoch.
-    pub epoch: usize,
+    /// The wrong responses that a fork would explain, each with the time from the first response that it builds on.
+    contradictions: Vec<(RangeInclusive<Duration>, String)>,
+    /// The times during which a cluster ID has had two histories.
+    forks: Vec<RangeInclusive<Duration>>,
     violation: Option<String>,
     pub(super) journal: Journal,
     pub late_leases: LateLeases,
@@ -115,7 +116,7 @@ impl Record {
         let floor = floor.min(self.floor_of(server));
         if header.revision < floor {
             let revision = header.revision;
-            self.stale_response.get_or_insert(format!("server {server} has joined after revision {floor} and served a read at revision {revision}"));
+            self.violation_unless_forked(clock::now(), format!("server {server} has joined after revision {floor} and served a read at revision {revision}"));
         }
         let began = *self.start.get_or_insert_with(Instant::now);
         self.read(client, began, header, outcome);
@@ -141,35 +142,37 @@ impl Record {
         }
     }
 
-    pub fn lease_is_valid(&mut self, key: String, until: Instant) {
+    pub fn lease_is_valid(&mut self, cluster: u64, key: String, until: Instant) {
         tracing::debug!(key, left = ?until.saturating_duration_since(Instant::now()), "a client is promised a lease");
-        let (promised, _) = self.leases.entry(key).or_default();
-        *promised = Some(until).max(*promised);
+        self.leases.entry(key).or_default().promise(cluster, until);
     }
 
-    pub fn lease_is_gone(&mut self, key: &str) {
+    pub fn lease_is_gone(&mut self, cluster: u64, key: &str) {
         tracing::debug!(key, "a client finds a lease gone");
-        self.leases.entry(key.to_owned()).or_default().1.get_or_insert_with(Instant::now);
+        self.leases.entry(key.to_owned()).or_default().note_gone(cluster);
     }
 
     /// The client is about to revoke the lease, so the promise ends now.
     pub fn give_up_lease(&mut self, key: &str) {
-        let (promised, _) = self.leases.entry(key.to_owned()).or_default();
-        *promised = Some(Instant::now()).min(*promised);
+        self.leases.entry(key.to_owned()).or_default().end_promises();
     }
 
-    /// Records a broken promise about the lease with this key.
+    /// As [`Self::violation_unless_forked`], for the lease with this key.
     pub fn lease_violation(&mut self, key: &str, text: String) {
-        if !self.excused_leases.contains(key) {
-            self.stale_response.get_or_insert(format!("at {:.2?}, {text}", clock::now()));
-        }
+        let since = self.leases.entry(key.to_owned()).or_default().since;
+        self.violation_unless_forked(since, text);
     }
 
-    /// Records a broken promise, which builds on the writes of `epoch`.
-    pub fn violation_unless_writes_are_lost(&mut self, epoch: usize, text: String) {
-        if epoch == self.epoch {
-            self.stale_response.get_or_insert(format!("at {:.2?}, {text}", clock::now()));
-        }
+    /// Records that the responses from the time `since` on contradict each other. No recovery or restore excuses that:
+    /// if the responses have different cluster IDs, the caller must first consult [`crate::lineage`].
+    pub fn violation_unless_forked(&mut self, since: Duration, text: String) {
+        let now = clock::now();
+        self.contradictions.push((since..=now, format!("at {now:.2?}, {text}")));
+    }
+
+    /// Whether a fork that has ended overlaps `period`.
+    pub fn has_forked(&self, period: &RangeInclusive<Duration>) -> bool {
+        self.forks.iter().any(|fork| fork.start() <= period.end() && period.start() <= fork.end())
     }
 
     /// Records a broken promise that no fault excuses.
@@ -188,44 +191,58 @@ impl Record {
         self.check_revisions()?;
         model::check(&self.journal)?;
         self.check_history(None)?;
-        self.stale_response.clone().map_or(Ok(()), Err)?;
+        let unexplained = self.contradictions.iter().find(|(period, _)| !self.has_forked(period));
+        unexplained.map_or(Ok(()), |(_, text)| Err(text.clone()))?;
         self.check_leases()
     }
 
-    /// Drops the responses that `excuse` covers. Their writes then have an unknown outcome.
+    /// Drops the responses whose history has not survived. Their writes then have an unknown outcome.
     ///
     /// # Errors
-    /// If the responses of one cluster ID contradict each other, although its history cannot have forked.
-    pub fn apply_excuse(&mut self, excuse: Excuse, surviving: Option<u64>) -> Result<(), String> {
+    /// If the responses of one cluster ID contradict each other, although its history has not forked.
+    pub fn apply_excuse(&mut self, survival: &Survival) -> Result<(), String> {
         self.first_violation()?;
-        if excuse.may_fork {
-            self.journal.forget_responses();
-            self.events.retain(|(_, revision), _| *revision <= excuse.kept_revision);
+        let clusters: BTreeSet<u64> =
+            self.operations.iter().flatten().filter_map(|(cluster, _)| *cluster).collect();
+        for cluster in clusters.into_iter().filter(|id| !survival.forks.contains_key(id)) {
+            self.check_history(Some(cluster))?;
+        }
+        for (cluster, fork) in &survival.forks {
+            self.forks.push(fork.since..=clock::now());
+            self.journal.forget_fork(*cluster, fork.revision);
+        }
+        // Both sides of a fork may be recovered, and then skip to the same revisions.
+        if survival.excuse.may_fork {
+            self.events
+                .retain(|(cluster, revision), _| *revision <= survival.last_revision(*cluster));
         } else {
             self.check_revisions()?;
-            let clusters: BTreeSet<u64> =
-                self.operations.iter().flatten().filter_map(|(cluster, _)| *cluster).collect();
-            clusters.into_iter().try_for_each(|cluster| self.check_history(Some(cluster)))?;
         }
-        for entry in &mut self.operations {
-            if let Some((Some(cluster), operation)) = entry
-                && let Outcome::Written { revision, .. } | Outcome::Read { revision, .. } =
-                    operation.outcome
-                && excuse.covers(*cluster, revision, surviving)
-            {
-                // Without a fork, no later write may have a lost write's revision.
-                if !excuse.may_fork
-                    && let Outcome::Written { key, value, .. } = operation.outcome.clone()
-                {
-                    self.events.entry((*cluster, revision)).or_default().insert((key, value));
-                }
-                *entry = without_response(operation).map(|write| (None, write));
-            }
-        }
-        self.excused_leases.extend(self.leases.keys().cloned());
+        self.drop_lost_responses(survival);
         self.floors.clear();
-        (self.stale_response, self.revision_max, self.epoch) = (None, 0, self.epoch + 1);
+        self.revision_max = 0;
         Ok(())
+    }
+
+    fn drop_lost_responses(&mut self, survival: &Survival) {
+        for entry in &mut self.operations {
+            let Some((Some(cluster), operation)) = entry else { continue };
+            match &operation.outcome {
+                Outcome::Written { key, value, revision }
+                    if survival.has_lost_write(*cluster, key, value, *revision) =>
+                {
+                    trace::count("excused write");
+                    // Without a fork, no later write may have a lost write's revision.
+                    if !survival.excuse.may_fork {
+                        let puts = self.events.entry((*cluster, *revision)).or_default();
+                        puts.insert((key.clone(), value.clone()));
+                    }
+                }
+                Outcome::Read { revision, .. } if survival.has_lost_read(*cluster, *revision) => {}
+                _ => continue,
+            }
+            *entry = without_response(operation).map(|write| (None, write));
+        }
     }
 
     /// No revision has two meanings and no write has two revisions, for writers and watchers, in all clusters that a
@@ -285,18 +302,11 @@ impl Record {
     }
 
     fn check_leases(&self) -> Result<(), String> {
-        let leases = self.leases.iter().filter(|(key, _)| !self.excused_leases.contains(*key));
-        for (key, (promised, gone)) in leases {
-            // Within a tick, processes do not agree on the time.
-            let early =
-                promised.zip(*gone).map(|(until, gone)| until.saturating_duration_since(gone));
-            if let Some((early, (gone, start))) =
-                early.filter(|early| *early > TICK).zip(gone.zip(self.start))
-            {
-                return Err(format!(
-                    "{key} expired {early:.2?} early, about {:.0?} into the run",
-                    gone - start
-                ));
+        for (key, lease) in &self.leases {
+            for (at, early) in lease.early_expiries(key) {
+                if !self.has_forked(&(lease.since..=at)) {
+                    return Err(format!("at {at:.2?}, {key} expired {early:.2?} early"));
+                }
             }
         }
         Ok(())

@@ -99,7 +99,7 @@ async fn follow(shared: &Shared, position: &Position) -> Result<()> {
             last = Some(revision);
             match event.r#type() {
                 EventType::Put => record.event(cluster, revision, key, text(&changed.value)),
-                EventType::Delete => record.lease_is_gone(&key),
+                EventType::Delete => record.lease_is_gone(cluster, &key),
             }
             trace::count("client watch event");
         }

@@ -83,9 +83,9 @@ impl Simulation {
         self.check_record().and(data).and(ending)
     }
 
-    /// A fork or undetected disk damage may leave the members with different limits.
+    /// An open fork or undetected disk damage may leave the members with different limits.
     fn check_limits(&mut self) -> Result<(), String> {
-        if self.damage.may_have_forked() || !self.damage.is_sound() {
+        if !self.damage.is_sound() {
             return Ok(());
         }
         let Some(check) = self.clients.check_limits(self.cluster.members()) else { return Ok(()) };

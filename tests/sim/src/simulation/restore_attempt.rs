@@ -10,7 +10,7 @@ use serde_json::Value;
 use storage::BootRecord;
 
 use super::{RestoreMethod, Simulation};
-use crate::backup_store::{self, Backup};
+use crate::backup_store::Backup;
 use crate::cluster::{Cluster, WITNESS_VOLUME};
 use crate::faults::Fault;
 use crate::machine::network::MachineId;
@@ -18,7 +18,7 @@ use crate::operator::restore;
 use crate::rules::{self, Predecessor};
 use crate::server::Server;
 use crate::setup::quorum;
-use crate::{events, trace};
+use crate::{events, lineage, trace};
 
 /// How long the decision, and then the first member, are waited for.
 const STAGE_MAX: Duration = Duration::from_secs(45);
@@ -102,16 +102,14 @@ impl RestoreAttempt {
         if let Some(witnessed) = self.witnessed {
             witnessed.check(member)?;
         }
-        // A sole member may already serve clients.
+        let origin = lineage::origin(member.node.cluster_id()).expect("the member has run");
+        origin.contents.check_same(&self.backup.contents).map_err(|cause| {
+            format!("the restored cluster differs from the newest backup: {cause}")
+        })?;
+        // A sole member needs no quarantine.
         let size = self.starts.len();
         if size == 1 {
             return Ok(());
-        }
-        let contents = member.store.read(backup_store::describe);
-        for (restored, saved) in contents.iter().zip(&self.backup.contents) {
-            if restored != saved {
-                return Err(format!("the restored cluster has {restored}, and its backup {saved}"));
-            }
         }
         if self.method == RestoreMethod::Offline || member.node.voters() > 1 {
             return Ok(());

@@ -30,21 +30,37 @@ struct Known {
     clusters: BTreeMap<u64, Progress>,
     /// By cluster ID and member ID: the highest applied index, and when the member was last seen.
     members: BTreeMap<(u64, u64), (u64, Duration)>,
+    /// The number of calls of [`forget`].
+    generation: u64,
     responses_checked: u64,
     violation: Option<String>,
 }
 
 /// What every cluster had applied when a request was sent.
-pub struct Baseline(BTreeMap<u64, Progress>);
+pub struct Baseline {
+    clusters: BTreeMap<u64, Progress>,
+    generation: u64,
+}
 
 impl Baseline {
     pub fn now() -> Self {
-        Self(KNOWN.with_borrow(|known| known.clusters.clone()))
+        KNOWN.with_borrow(|known| Self {
+            clusters: known.clusters.clone(),
+            generation: known.generation,
+        })
+    }
+
+    /// Whether the baseline may be that of the lost side of a fork.
+    pub(super) fn is_void(&self) -> bool {
+        KNOWN.with_borrow(|known| known.generation != self.generation)
     }
 
     /// Checks the header of a response to a linearizable request.
     pub fn check(&self, method: &str, header: &ResponseHeader) {
-        let Some(before) = self.0.get(&header.cluster_id) else { return };
+        if self.is_void() {
+            return;
+        }
+        let Some(before) = self.clusters.get(&header.cluster_id) else { return };
         KNOWN.with_borrow_mut(|known| {
             known.responses_checked += 1;
             // A member that has stopped may have applied more than was last seen.
@@ -81,6 +97,13 @@ pub(super) fn note(cluster: u64, member: u64, progress: Progress) {
         highest.revision = highest.revision.max(progress.revision);
         let (applied, seen_at) = known.members.entry((cluster, member)).or_default();
         (*applied, *seen_at) = (progress.index.max(*applied), clock::now());
+    });
+}
+
+/// For a fork, whose lost side may have been ahead.
+pub(super) fn forget() {
+    KNOWN.with_borrow_mut(|known| {
+        *known = Known { generation: known.generation + 1, ..Known::default() }
     });
 }
 

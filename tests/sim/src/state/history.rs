@@ -6,6 +6,7 @@ use std::collections::btree_map::Entry;
 use raft::Node;
 use store::HashKv;
 
+use super::applied_entries::AppliedEntries;
 use super::fingerprint::Fingerprint;
 use super::freshness::Progress;
 use super::leadership::leads_steadily;
@@ -20,6 +21,7 @@ pub struct ClusterHistory {
     key_hashes: BTreeMap<(i64, i64), (u32, String)>,
     /// By member ID: the highest index that its synced log has had.
     synced_max: BTreeMap<u64, u64>,
+    pub applied: AppliedEntries,
 }
 
 struct State {
@@ -46,6 +48,7 @@ impl ClusterHistory {
         };
         first.progress.term = first.progress.term.max(progress.term);
         let Some(part) = first.fingerprint.difference(&fingerprint) else { return Ok(()) };
+        self.applied.note_conflict(progress.index);
         Err(format!(
             "at index {}, {source} and {} differ in their {part}",
             progress.index, first.source
@@ -62,6 +65,12 @@ impl ClusterHistory {
             ));
         }
         Ok(())
+    }
+
+    /// The next member to reach each index shows the history anew.
+    pub fn forget_states(&mut self) {
+        self.states.clear();
+        self.key_hashes.clear();
     }
 
     /// The highest index that any member has applied.

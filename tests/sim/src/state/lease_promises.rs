@@ -30,6 +30,11 @@ pub fn forget(lease: LeaseId) {
     PROMISED_UNTIL.with_borrow_mut(|leases| leases.remove(&lease));
 }
 
+/// For a fork, whose lost side may have made the promises.
+pub(super) fn forget_all() {
+    PROMISED_UNTIL.take();
+}
+
 /// 0 without a promise.
 pub(super) fn remaining_ms(cluster_id: u64, lease: LeaseId) -> u64 {
     let until = PROMISED_UNTIL.with_borrow(|leases| leases.get(&lease)?.get(&cluster_id).copied());

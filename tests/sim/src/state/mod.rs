@@ -3,7 +3,8 @@
 //! The checks run after every tick. No fault begins and no message arrives within a tick, so a broken rule is found when
 //! it is broken, whether or not a later fault turns it into a wrong response.
 
-mod database;
+mod applied_entries;
+pub mod database;
 mod fingerprint;
 pub mod freshness;
 mod history;
@@ -17,12 +18,14 @@ mod synced_log;
 pub mod v2_freshness;
 mod watch_hub;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use agent::member::Member;
+use storage::LogPosition;
 use store::{HashKv, SharedStore};
 
+pub use self::applied_entries::Fork;
 use self::fingerprint::Fingerprint;
 use self::freshness::Progress;
 use self::history::ClusterHistory;
@@ -60,8 +63,10 @@ pub struct StateChecker {
     conversations: Conversations,
     leases: LeaseChecker,
     next_load_at: Duration,
-    /// A database that cannot be read is then no violation.
-    pub has_damaged_disk: bool,
+    /// The servers whose disk may have a flipped bit. A database that cannot be read is no violation there.
+    pub flipped_disks: BTreeSet<MachineId>,
+    /// When a rule was last broken while the history could fork.
+    pub contradicted_at: Duration,
     /// The first violation since the last verdict.
     violation: Option<String>,
     /// How often each rule was applied since the last verdict.
@@ -91,10 +96,67 @@ impl StateChecker {
         if let Err(violation) = self.check(cluster) {
             self.violation.get_or_insert(violation);
         }
+        for server in &cluster.servers {
+            server.with_member(|member| self.note_applied(server, member));
+        }
     }
 
-    /// The outcome of the ticks since the last call. The caller must ignore it if the history may have forked.
-    pub fn take_verdict(&mut self, cluster: &Cluster) -> Result<(), String> {
+    /// The outcome of the ticks since the last call. While the history `may_fork`, a broken rule is no failure, and the
+    /// checks begin again from the members' present state.
+    pub fn take_verdict(&mut self, cluster: &Cluster, may_fork: bool) -> Result<(), String> {
+        let outcome = self.take_outcome(cluster);
+        if !may_fork {
+            // A synced log can briefly have an outdated entry at an applied index.
+            self.histories.values_mut().for_each(|history| history.applied.dismiss_conflict());
+            return outcome;
+        }
+        if outcome.is_err() {
+            self.contradicted_at = clock::now();
+            self.forget_states();
+        }
+        Ok(())
+    }
+
+    /// By cluster ID: the forks that members have really applied.
+    pub fn forks(&self) -> BTreeMap<u64, Fork> {
+        let histories = self.histories.iter();
+        histories.filter_map(|(id, history)| Some((*id, history.applied.fork()?))).collect()
+    }
+
+    /// For a cluster that is healthy again. Its present state is the only history from now on.
+    pub fn end_forks(&mut self) {
+        if !self.forks().is_empty() {
+            self.histories.values_mut().for_each(|history| history.applied.end_fork());
+            self.forget_states();
+        }
+    }
+
+    /// Whether the cluster has applied an entry of another term at the index of `position`.
+    pub fn has_replaced(&self, cluster_id: u64, position: LogPosition) -> bool {
+        self.histories.get(&cluster_id).is_some_and(|it| it.applied.has_replaced(position))
+    }
+
+    fn forget_states(&mut self) {
+        self.histories.values_mut().for_each(ClusterHistory::forget_states);
+        self.leases = LeaseChecker::default();
+        freshness::forget();
+        v2_freshness::forget();
+        lease_promises::forget_all();
+    }
+
+    /// Also runs in a tick in which a rule is broken.
+    fn note_applied(&mut self, server: &Server, member: &Member) {
+        let (cluster_id, index) = (member.node.cluster_id(), member.node.status().applied_index);
+        let replica =
+            self.replicas.get_mut(&(server.hardware.id, cluster_id)).expect("it is followed");
+        let applied = &mut self.histories.entry(cluster_id).or_default().applied;
+        for (index, entry) in replica.log.take_digests(index) {
+            applied.note_entry(index, entry);
+        }
+        applied.note_state(index, member.store.current_revision());
+    }
+
+    fn take_outcome(&mut self, cluster: &Cluster) -> Result<(), String> {
         let network = cluster.network.lock();
         self.conversations.retain(|connection| network.is_open(connection));
         self.violation.take().map_or(Ok(()), Err)?;
@@ -230,7 +292,7 @@ impl StateChecker {
             Ok(synced) => Err(format!(
                 "the database counts as durable up to {durable:?}, and is synced up to {synced:?}"
             )),
-            Err(_) if self.has_damaged_disk => Ok(()),
+            Err(_) if self.flipped_disks.contains(&server.hardware.id) => Ok(()),
             Err(error) => Err(format!("the synced database cannot be read: {error:#}")),
         }
     }
@@ -251,7 +313,7 @@ impl StateChecker {
         v2_freshness::note(server.hardware.id, member);
         let on_server = |violation: String| format!("on {}, {violation}", server.label);
         // The hub task ends when it cannot read a row.
-        if !self.has_damaged_disk {
+        if !self.flipped_disks.contains(&server.hardware.id) {
             replica.hub.check(member).map_err(on_server)?;
         }
         self.leases.check(member, now, &mut replica.lessor).map_err(on_server)?;
@@ -289,7 +351,7 @@ impl StateChecker {
         let stored = match database::load(server.hardware.id, &directory) {
             Ok(Some(stored)) => stored,
             Ok(None) => return Ok(()),
-            Err(_) if self.has_damaged_disk => return Ok(()),
+            Err(_) if self.flipped_disks.contains(&server.hardware.id) => return Ok(()),
             Err(error) => return Err(format!("{source} cannot be loaded: {error:#}")),
         };
         *self.counts.entry(STORED_STATE_RULE).or_default() += 1;

@@ -57,6 +57,13 @@ pub struct Summary {
     pub last: Option<LogPosition>,
 }
 
+/// Tells apart the entries that one index has had. After a fork, two of them may have the same term.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub struct EntryDigest {
+    pub term: u64,
+    checksum: u32,
+}
+
 pub struct SyncedLog {
     directory: PathBuf,
     /// The cursor's segment, once it has been found.
@@ -72,6 +79,8 @@ pub struct SyncedLog {
     /// end of its tick, and a new leader may have replaced the promised vote or entry by then.
     past_votes: BTreeSet<Vote>,
     past_entries: BTreeMap<u64, u64>,
+    /// By index: the entries that [`Self::take_digests`] has not returned.
+    digests: BTreeMap<u64, EntryDigest>,
 }
 
 #[derive(Clone, Copy)]
@@ -102,6 +111,7 @@ impl SyncedLog {
             terms,
             past_votes,
             past_entries,
+            digests: BTreeMap::new(),
         }
     }
 
@@ -151,6 +161,12 @@ impl SyncedLog {
         drop(reader);
         self.segment = Some(file);
         Ok(None)
+    }
+
+    /// The entries up to `index` that no earlier call has returned.
+    pub fn take_digests(&mut self, index: u64) -> BTreeMap<u64, EntryDigest> {
+        let later = self.digests.split_off(&(index + 1));
+        std::mem::replace(&mut self.digests, later)
     }
 
     /// Whether the vote is durable, or one of a later term that supersedes it.
@@ -215,12 +231,15 @@ impl SyncedLog {
                 }
                 let highest = self.past_entries.entry(position.term).or_default();
                 *highest = position.index.max(*highest);
+                let (term, checksum) = (position.term, crc32c::crc32c(&record.payload));
+                self.digests.insert(position.index, EntryDigest { term, checksum });
             }
             VOTE => summary.vote = Some(Vote::take(&mut &record.payload[..])),
             TRUNCATE_AFTER => {
                 let kept = (record.tag == 0).then_some(position);
                 summary.last = summary.last.min(kept.max(summary.purged));
                 self.terms.retain(|first, _| Some(*first) <= kept.map(|kept| kept.index));
+                self.digests.split_off(&kept.map_or(0, |kept| kept.index + 1));
             }
             PURGED => {
                 summary.purged = summary.purged.max(Some(position));

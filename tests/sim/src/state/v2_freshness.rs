@@ -48,6 +48,9 @@ impl V2Baseline {
 
     /// Checks the response to a write or a quorum read.
     pub fn check(&self, request: &str, header: V2Header) {
+        if self.raft.is_void() {
+            return;
+        }
         let V2Header { cluster_id, etcd_index, raft_term } = header;
         if let Some(before) = self.indexes.get(&cluster_id)
             && etcd_index < *before
@@ -74,6 +77,11 @@ pub(super) fn note(server: MachineId, member: &Member) {
         *highest = index.max(*highest);
         known.members.insert(server, member.id());
     });
+}
+
+/// For a fork, whose lost side may have been ahead.
+pub(super) fn forget() {
+    KNOWN.take();
 }
 
 /// Fails if a response since the last call had a stale v2 index.

@@ -8,10 +8,8 @@ use api::etcdserverpb::response_op::Response;
 
 use super::journal::{ClusterFacts, Exchange, Journal};
 use super::requests::read_all;
-use super::state::State;
-
-/// The revision of a new store.
-const EMPTY_REVISION: i64 = 1;
+use super::state::{State, is_modelled};
+use crate::lineage;
 
 pub struct History<'a> {
     pub cluster: u64,
@@ -25,7 +23,7 @@ impl<'a> History<'a> {
     pub fn new(journal: &Journal, cluster: u64, facts: &'a ClusterFacts) -> Self {
         let mut states: BTreeMap<i64, State> =
             journal.exchanges.iter().filter_map(|it| state_read_by(it, cluster)).collect();
-        states.insert(EMPTY_REVISION, State::default());
+        states.extend(first_state(cluster));
         for (revision, events) in &facts.events {
             if let Some(mut state) = states.get(&(revision - 1)).cloned() {
                 events.iter().for_each(|event| state.apply(event));
@@ -34,6 +32,14 @@ impl<'a> History<'a> {
         }
         Self { cluster, facts, states }
     }
+}
+
+/// The keys that the cluster has inherited, or none, and its first revision.
+fn first_state(cluster: u64) -> Option<(i64, State)> {
+    let origin = lineage::origin(cluster)?;
+    let pairs = origin.contents.keys.as_ref()?.values().filter(|it| is_modelled(&it.key));
+    let keys = pairs.map(|it| (it.key.clone(), it.clone())).collect();
+    Some((origin.contents.revision, State { keys }))
 }
 
 fn state_read_by(exchange: &Exchange, cluster: u64) -> Option<(i64, State)> {

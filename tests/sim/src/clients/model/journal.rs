@@ -36,8 +36,8 @@ pub struct ClusterFacts {
     pub events: BTreeMap<i64, Vec<Event>>,
     /// For each lease that has expired or was revoked, a revision at which it no longer existed.
     pub ended_leases: BTreeMap<i64, i64>,
-    /// The first disagreement of two watchers.
-    pub conflict: Option<String>,
+    /// By revision: the first disagreement of two watchers.
+    pub conflicts: BTreeMap<i64, String>,
 }
 
 /// The revisions that some client has seen a cluster reach. A later linearizable request cannot find lower ones.
@@ -91,8 +91,8 @@ impl Journal {
             self.reached(cluster, revision);
             let (facts, seen) = (self.clusters.entry(cluster).or_default(), without_previous(run));
             let first = facts.events.entry(revision).or_insert_with(|| seen.clone());
-            if *first != seen && facts.conflict.is_none() {
-                facts.conflict = Some(format!(
+            if *first != seen {
+                facts.conflicts.entry(revision).or_insert_with(|| format!(
                     "at {:.2?}, server {server} sent {seen:?} for revision {revision}, and an earlier response had {first:?}",
                     clock::now()
                 ));
@@ -100,11 +100,26 @@ impl Journal {
         }
     }
 
-    /// After a fork no response can be trusted. The requests stay, because each may have been applied.
-    pub fn forget_responses(&mut self) {
-        self.clusters.clear();
-        self.exchanges.iter_mut().for_each(|it| (it.known, it.outcome) = Default::default());
-        self.streams.iter_mut().for_each(|it| it.responses.clear());
+    /// Forgets the responses of `cluster` from `revision` on, the last one that both sides of a fork share. The requests
+    /// stay, because each may have been applied.
+    pub fn forget_fork(&mut self, cluster: u64, revision: i64) {
+        let is_void =
+            |header: &ResponseHeader| header.cluster_id == cluster && header.revision >= revision;
+        let facts = self.clusters.entry(cluster).or_default();
+        facts.known = KnownRevisions::default();
+        facts.events.split_off(&(revision + 1));
+        facts.conflicts.split_off(&(revision + 1));
+        facts.ended_leases.retain(|_, ended| *ended < revision);
+        for exchange in &mut self.exchanges {
+            exchange.outcome.take_if(|outcome| is_void(&outcome.header));
+            if exchange.outcome_in(cluster).is_none() {
+                exchange.known.remove(&cluster);
+            }
+        }
+        for responses in self.streams.iter_mut().map(|stream| &mut stream.responses) {
+            let first_void = responses.iter().position(|it| is_void(&it.header));
+            responses.truncate(first_void.unwrap_or(responses.len()));
+        }
         self.streams_forgotten = self.streams.len();
         self.first_response = Some(Default::default());
     }

@@ -38,7 +38,7 @@ pub fn check(journal: &Journal) -> Result<(), String> {
 }
 
 fn check_cluster(journal: &Journal, history: &History<'_>) -> Result<(), String> {
-    history.facts.conflict.clone().map_or(Ok(()), Err)?;
+    history.facts.conflicts.values().next().cloned().map_or(Ok(()), Err)?;
     causes::check(journal, history)?;
     watches::check(journal, history)?;
     responses::check(journal, history)

@@ -18,7 +18,7 @@ use tokio::sync::Notify;
 use tokio::task::spawn_local;
 use tokio::time::{Instant, sleep_until, timeout};
 
-use crate::clients::grpc::Connection;
+use crate::clients::grpc::{AnyResponse, Connection};
 use crate::clients::keys::Session;
 use crate::clients::leases::{Lease, grant};
 use crate::clients::{Clients, Shared};
@@ -26,7 +26,7 @@ use crate::machine::clock::{self, TICK, seconds_between};
 use crate::machine::network::MachineId;
 use crate::setup::pick;
 use crate::state::lease_promises;
-use crate::trace;
+use crate::{lineage, trace};
 
 const HOLDERS_MAX: usize = 5;
 
@@ -59,14 +59,16 @@ struct Holder {
 
 struct HeldLease {
     lease: Lease,
+    /// The cluster that grants and renews the lease.
+    cluster: u64,
     /// The raft term of the last response to a renewal.
     term: Cell<u64>,
     /// Until when the grant and the renewals have promised the lease.
     promised: Cell<Instant>,
     /// A revocation has been sent, which ends all promises.
     is_given_up: Cell<bool>,
-    /// The server that has reported the lease as revoked.
-    gone_on: Cell<Option<MachineId>>,
+    /// The server that has reported the lease as revoked, and its cluster ID.
+    gone_on: Cell<Option<(MachineId, u64)>>,
     /// Wakes the holder for a renewal right after the revocation.
     revoked: Notify,
 }
@@ -75,7 +77,7 @@ struct HeldLease {
 struct Renewal {
     sent: Instant,
     /// [`HeldLease::gone_on`] when the renewal was sent.
-    gone_on: Option<MachineId>,
+    gone_on: Option<(MachineId, u64)>,
 }
 
 pub fn start(clients: &Clients, size: usize) {
@@ -83,6 +85,15 @@ pub fn start(clients: &Clients, size: usize) {
     for number in 0..size.clamp(2, HOLDERS_MAX) {
         let holder = Holder { shared: clients.shared.clone(), number, leases: Rc::clone(&leases) };
         drop(clients.process.spawn(holder.run()));
+    }
+}
+
+impl HeldLease {
+    /// Whether `cluster` may have the lease after the cluster `gone_in` has reported it as revoked.
+    fn may_exist(&self, cluster: u64, gone_in: u64) -> bool {
+        let is_inherited = lineage::origin(cluster)
+            .is_some_and(|origin| origin.contents.leases.contains_key(&LeaseId(self.lease.id)));
+        cluster != gone_in && (cluster == self.cluster || is_inherited)
     }
 }
 
@@ -100,9 +111,10 @@ impl Holder {
         let session = Session { shared: &self.shared, client, connection };
         let (id, ttl_s, sent) = (rand::random_range(1..i64::MAX), pick(&TTLS_S), Instant::now());
         let lease = Lease { id, ttl_s, key: format!("lease/{id}") };
-        grant(&session, &lease).await?;
+        let cluster = grant(&session, &lease).await?;
         let held = Rc::new(HeldLease {
             lease,
+            cluster,
             term: Cell::new(u64::MAX),
             promised: Cell::new(sent + Duration::from_secs(ttl_s.unsigned_abs())),
             is_given_up: Cell::new(false),
@@ -171,8 +183,10 @@ impl Holder {
         record.late_leases.renewal_answered(LeaseId(held.lease.id));
         trace::count("client lease renewal");
         if ttl_s <= 0 {
-            record.lease_is_gone(key);
-        } else if let Some(other) = renewal.gone_on {
+            record.lease_is_gone(held.cluster, key);
+        } else if let Some((other, gone_in)) = renewal.gone_on
+            && !held.may_exist(held.cluster, gone_in)
+        {
             record.lease_violation(key, format!(
                 "server {server} acknowledged a renewal of {key} that was sent {:.2?} ago, after server {other} had \
                  reported the lease as revoked",
@@ -180,7 +194,7 @@ impl Holder {
             ));
         } else if !held.is_given_up.get() {
             held.promised.set(renewal.sent + Duration::from_secs(ttl_s.unsigned_abs()));
-            record.lease_is_valid(key.clone(), held.promised.get());
+            record.lease_is_valid(held.cluster, key.clone(), held.promised.get());
         }
         ensure!(ttl_s > 0, "the lease has expired");
         Ok(())
@@ -212,9 +226,10 @@ impl Holder {
         ensure!(!held.is_given_up.replace(true), "another holder revokes the lease");
         self.shared.record.borrow_mut().give_up_lease(&held.lease.key);
         let request = LeaseRevokeRequest { id: held.lease.id };
-        connection.unary::<()>("Lease/LeaseRevoke", &request).await?;
+        let response: AnyResponse = connection.unary("Lease/LeaseRevoke", &request).await?;
+        let cluster = response.header.context("no header")?.cluster_id;
         trace::count("client lease revocation");
-        held.gone_on.set(Some(connection.server));
+        held.gone_on.set(Some((connection.server, cluster)));
         held.revoked.notify_one();
         Ok(())
     }
@@ -232,17 +247,21 @@ impl Holder {
             let mut call = connection.begin(method, &request, true, rand::random()).await?;
             call.next::<LeaseTimeToLiveResponse>().await
         };
-        let ttl_s = timeout(SILENCE_MAX, asking).await??.ttl;
+        let response = timeout(SILENCE_MAX, asking).await??;
+        let (ttl_s, cluster) = (response.ttl, response.header.context("no header")?.cluster_id);
         trace::count("client lease query");
         let (server, key) = (connection.server, &held.lease.key);
-        let left = promised.saturating_duration_since(Instant::now());
+        let bound = lineage::lease_bound(held.cluster, cluster, key).saturating_sub(clock::now());
+        let left = promised.saturating_duration_since(Instant::now()).min(bound);
         // The TTL is rounded down to seconds, and within a tick processes do not agree on the time.
         let is_short = left > Duration::from_secs(ttl_s.unsigned_abs() + 1) + 2 * TICK;
         let mut record = self.shared.record.borrow_mut();
         if ttl_s < 0 {
-            record.lease_is_gone(key);
-            held.gone_on.set(Some(server));
-        } else if let Some(other) = gone_on {
+            record.lease_is_gone(cluster, key);
+            held.gone_on.set(Some((server, cluster)));
+        } else if let Some((other, gone_in)) = gone_on
+            && !held.may_exist(cluster, gone_in)
+        {
             record.lease_violation(key, format!(
                 "server {server} reports a TTL of {ttl_s} s for {key}, after server {other} has reported the lease as \
                  revoked"

@@ -58,8 +58,7 @@ struct Client<'a> {
 struct GrantedLease {
     id: i64,
     cluster_id: u64,
-    /// See [`Shared::epoch`].
-    epoch: usize,
+    requested_at: Duration,
     /// The lease cannot expire before this time.
     granted_until: Duration,
     is_revoked: bool,
@@ -125,12 +124,12 @@ impl Client<'_> {
 
     async fn grant(&self, ttl_s: i64) -> Result<GrantedLease> {
         self.ensure_writable()?;
-        let (id, epoch) = (rand::random_range(1..i64::MAX), self.shared.epoch());
+        let (id, requested_at) = (rand::random_range(1..i64::MAX), clock::now());
         let granted_until = clock::now() + Duration::from_secs(ttl_s.unsigned_abs());
         let request = LeaseGrantRequest { ttl: ttl_s, id };
         let response: AnyResponse = self.writer.unary("Lease/LeaseGrant", &request).await?;
         let cluster_id = cluster_id(response.header)?;
-        Ok(GrantedLease { id, cluster_id, epoch, granted_until, is_revoked: false })
+        Ok(GrantedLease { id, cluster_id, requested_at, granted_until, is_revoked: false })
     }
 
     /// Returns the TTL in seconds.
@@ -166,7 +165,7 @@ impl Client<'_> {
             let (reader, writer) = (self.reader.server, self.writer.server);
             let text =
                 format!("a {request} on server {reader} {finding} on server {writer}: {lease:?}");
-            self.shared.record.borrow_mut().violation_unless_writes_are_lost(lease.epoch, text);
+            self.shared.record.borrow_mut().violation_unless_forked(lease.requested_at, text);
         };
         if is_found && lease.is_revoked {
             report("finds a lease that was revoked");

@@ -23,9 +23,9 @@ use tokio::time::{Instant, sleep, timeout};
 use crate::clients::grpc::Connection;
 use crate::clients::record::text;
 use crate::clients::{Clients, Shared};
-use crate::machine::clock::{TICK, seconds_between};
+use crate::machine::clock::{self, TICK, seconds_between};
 use crate::setup::pick;
-use crate::trace;
+use crate::{lineage, trace};
 
 const CONTENDERS: usize = 3;
 const NAME: &str = "lock";
@@ -42,8 +42,15 @@ const PATIENCES_MAX_S: [f64; 4] = [0.15, 1.0, 12.0, 12.0];
 const PAUSE_MAX_S: f64 = 6.0;
 const HOLD_MAX_S: f64 = 2.0;
 
-/// The holder of each acknowledged write, by the epoch and the write's revision.
-type Writes = RefCell<BTreeMap<usize, BTreeMap<i64, LeaderKey>>>;
+/// The acknowledged writes, by their revision.
+type Writes = RefCell<BTreeMap<i64, FencedWrite>>;
+
+struct FencedWrite {
+    holder: LeaderKey,
+    cluster: u64,
+    /// When the holder's turn began.
+    since: Duration,
+}
 
 /// One client's use of the lock, with one lease.
 struct Turn<'a> {
@@ -51,7 +58,7 @@ struct Turn<'a> {
     writes: &'a Writes,
     connection: Connection,
     lease: i64,
-    epoch: usize,
+    began_at: Duration,
     /// Until when the key must exist. `None` after a failed call, whose cleanup may delete the key at any time.
     kept_until: Option<Instant>,
 }
@@ -83,7 +90,7 @@ async fn run(shared: Rc<Shared>, writes: Rc<Writes>) {
             writes: &writes,
             connection,
             lease,
-            epoch: shared.epoch(),
+            began_at: clock::now(),
             kept_until: None,
         };
         let _ended = turn.take().await;
@@ -178,34 +185,45 @@ impl Turn<'_> {
 
     /// Fails if the holder has lost the lock.
     async fn write(&self, holder: &LeaderKey) -> Result<()> {
-        let Some(revision) = self.proclaim(holder).await? else {
+        let Some(ResponseHeader { cluster_id: cluster, revision, .. }) =
+            self.proclaim(holder).await?
+        else {
             if self.kept_until.is_some_and(|until| Instant::now() + TICK < until) {
                 self.report(format!("{} lost the lock while its lease lasted", describe(holder)));
             }
             bail!("the lock is lost");
         };
-        let mut epochs = self.writes.borrow_mut();
-        let writes = epochs.entry(self.epoch).or_default();
-        let before = writes.range(..revision).next_back().filter(|(_, it)| it.rev > holder.rev);
-        let after = writes.range(revision..).next().filter(|(_, it)| it.rev < holder.rev);
+        let mut writes = self.writes.borrow_mut();
+        // A holder's key may be back in the queue if a recovery has lost its release, and with it all later writes.
+        let before = writes
+            .range(..revision)
+            .rfind(|(earlier, it)| lineage::has_revision(it.cluster, cluster, **earlier))
+            .filter(|(_, it)| it.holder.rev > holder.rev);
+        let after = writes
+            .range(revision..)
+            .find(|(_, it)| lineage::has_revision(cluster, it.cluster, revision))
+            .filter(|(_, it)| it.holder.rev < holder.rev);
         if let Some((other_revision, other)) = before.or(after) {
-            self.report(format!(
+            self.report_since(other.since.min(self.began_at), format!(
                 "the lock had two holders: {} wrote at revision {revision}, and {} at {other_revision}",
                 describe(holder),
-                describe(other)
+                describe(&other.holder)
             ));
         }
-        writes.insert(revision, holder.clone());
+        writes.insert(
+            revision,
+            FencedWrite { holder: holder.clone(), cluster, since: self.began_at },
+        );
         trace::count("client fenced write");
         Ok(())
     }
 
-    /// The revision of the write; `None` if the holder's key is gone.
-    async fn proclaim(&self, holder: &LeaderKey) -> Result<Option<i64>> {
+    /// The header of the write; `None` if the holder's key is gone.
+    async fn proclaim(&self, holder: &LeaderKey) -> Result<Option<ResponseHeader>> {
         let request = ProclaimRequest { leader: Some(holder.clone()), value: unique_value() };
         let method = "v3electionpb.Election/Proclaim";
         match self.connection.unary::<ProclaimResponse>(method, &request).await {
-            Ok(response) => Ok(Some(response.header.context("no header")?.revision)),
+            Ok(response) => Ok(Some(response.header.context("no header")?)),
             Err(error) if super::has_text(&error, "election: not leader") => Ok(None),
             Err(error) => Err(error),
         }
@@ -230,8 +248,12 @@ impl Turn<'_> {
     }
 
     fn report(&self, violation: String) {
+        self.report_since(self.began_at, violation);
+    }
+
+    fn report_since(&self, since: Duration, violation: String) {
         let text = format!("on server {}, {violation}", self.connection.server);
-        self.shared.record.borrow_mut().violation_unless_writes_are_lost(self.epoch, text);
+        self.shared.record.borrow_mut().violation_unless_forked(since, text);
     }
 }
 

@@ -18,7 +18,7 @@ use crate::clients::compaction::compact;
 use crate::clients::grpc::{Call, Connection};
 use crate::clients::held::Held;
 use crate::clients::{Clients, MACHINE, Shared};
-use crate::machine::clock::seconds_between;
+use crate::machine::clock::{self, seconds_between};
 use crate::setup::pick;
 use crate::trace;
 
@@ -54,7 +54,7 @@ async fn run(shared: Rc<Shared>) {
 }
 
 async fn read_slowly(shared: &Shared, connection: &Connection, stall: Duration) -> Result<()> {
-    let (epoch, server) = (shared.epoch(), connection.server);
+    let (began_at, server) = (clock::now(), connection.server);
     let expected: RangeResponse = connection.unary("KV/Range", &range_at(0)).await?;
     if expected.kvs.is_empty() {
         return create_keys(shared, connection).await;
@@ -76,7 +76,7 @@ async fn read_slowly(shared: &Shared, connection: &Connection, stall: Duration) 
             "a range stream of server {server} at revision {revision} has {found:?} instead of {:?}",
             expected.kvs
         );
-        shared.record.borrow_mut().violation_unless_writes_are_lost(epoch, violation);
+        shared.record.borrow_mut().violation_unless_forked(began_at, violation);
     }
     Ok(())
 }

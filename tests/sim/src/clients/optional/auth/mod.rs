@@ -30,7 +30,7 @@ use crate::clients::grpc::{AnyResponse, Connection};
 use crate::clients::{Clients, Shared};
 use crate::machine::clock::{self, seconds_between};
 use crate::setup::{Setup, pick};
-use crate::trace;
+use crate::{lineage, trace};
 
 pub const ROOT: &str = "root";
 const PASSWORD: &str = "password";
@@ -61,8 +61,9 @@ thread_local! {
 struct User {
     name: String,
     token: String,
-    /// The epoch in which the user was created.
-    epoch: usize,
+    /// The cluster in which the user is created and changed.
+    cluster: u64,
+    created_at: Duration,
     rights: RefCell<Rights>,
 }
 
@@ -176,14 +177,14 @@ async fn add_user(connection: &Connection, name: &str) -> Result<()> {
 
 /// Creates a user, hands it to the clients, and changes its rights.
 async fn manage_user(shared: &Shared, connection: &Connection, newest: &NewestUser) -> Result<()> {
-    let (name, epoch) = (unique_value(), shared.epoch());
+    let (name, created_at) = (unique_value(), clock::now());
     add_user(connection, &name).await?;
     count_change();
     connection.unary::<()>("Auth/RoleAdd", &AuthRoleAddRequest { name: name.clone() }).await?;
     count_change();
-    Change::GrantPermission.send(connection, &name).await?;
+    let cluster = Change::GrantPermission.send(connection, &name).await?.cluster_id;
     let token = authenticate(connection, &name).await?;
-    let user = Rc::new(User { epoch, name, token, rights: RefCell::default() });
+    let user = Rc::new(User { cluster, created_at, name, token, rights: RefCell::default() });
     user.change(shared, connection, Change::GrantRole).await?;
     *newest.borrow_mut() = Some(user.clone());
     for change in pick(&SEQUENCES) {
@@ -204,6 +205,26 @@ impl User {
         connection.unary("KV/Put", &requests::put(pick(&PERMITTED_KEYS))).await
     }
 
+    /// Judges an access that a later cluster has permitted by the users and roles that it has inherited.
+    fn judge_in_successor(&self, shared: &Shared, cluster: u64, what: &str, is_forbidden: bool) {
+        let (Some(kept), Some(origin)) =
+            (lineage::kept(self.cluster, cluster), lineage::origin(cluster))
+        else {
+            return;
+        };
+        if !origin.contents.is_auth_enabled && kept != lineage::Kept::ALL {
+            return;
+        }
+        if is_forbidden || !origin.contents.has_permission(&self.name) {
+            self.report(shared, &format!("the later cluster {cluster:x} has permitted {what}"));
+        }
+    }
+
+    /// Whether a later cluster has not inherited the user's permission. A denial does not name its cluster.
+    fn may_have_lost_permission(&self) -> bool {
+        lineage::successors(self.cluster).iter().any(|it| !it.contents.has_permission(&self.name))
+    }
+
     fn judge_uses(&self, shared: &Shared) {
         if let Err(violation) = self.rights.borrow_mut().judge_uses() {
             self.report(shared, &violation);
@@ -212,7 +233,7 @@ impl User {
 
     fn report(&self, shared: &Shared, violation: &str) {
         let text = format!("for user {}, {violation}", self.name);
-        shared.record.borrow_mut().violation_unless_writes_are_lost(self.epoch, text);
+        shared.record.borrow_mut().violation_unless_forked(self.created_at, text);
     }
 }
 

@@ -82,10 +82,24 @@ async fn request(shared: &Shared, user: &User, connection: &Connection) -> Resul
     };
     let verdict = if header.is_some() { "permitted" } else { "denied" };
     trace::count(format!("client {verdict} request"));
+    if let Some(header) = header
+        && header.cluster_id != user.cluster
+    {
+        user.judge_in_successor(
+            shared,
+            header.cluster_id,
+            &format!("{what} of {key}"),
+            is_forbidden,
+        );
+        return Ok(());
+    }
     if is_forbidden {
         if header.is_some() {
             user.report(shared, &format!("server {server} has permitted {what} of {key}"));
         }
+        return Ok(());
+    }
+    if header.is_none() && user.may_have_lost_permission() {
         return Ok(());
     }
     if let Some(in_effect) = settled
@@ -161,6 +175,11 @@ async fn watch(shared: &Shared, user: &User, connection: &Connection) -> Result<
     loop {
         let response: WatchResponse = call.next().await?;
         ensure!(!response.canceled, "the watch is canceled");
+        let cluster = response.header.context("no header")?.cluster_id;
+        if cluster != user.cluster && !response.events.is_empty() {
+            user.judge_in_successor(shared, cluster, "an event", false);
+            continue;
+        }
         for event in response.events {
             let (server, revision) = (connection.server, event.kv.context("no key")?.mod_revision);
             user.rights.borrow_mut().add_use(Use {

@@ -16,6 +16,7 @@ pub enum State {
 }
 
 /// A key has had a state throughout some indexes.
+#[derive(Clone)]
 struct Fact {
     key: String,
     indexes: RangeInclusive<u64>,
@@ -35,13 +36,18 @@ pub struct History {
     rejected: BTreeSet<String>,
     /// The highest index in any response.
     pub index_max: u64,
-    /// The epoch of all these responses.
-    pub epoch: usize,
 }
 
 impl History {
-    pub fn new(epoch: usize) -> Self {
-        Self { epoch, ..Self::default() }
+    /// What the responses have said about the indexes up to `last`.
+    pub fn up_to(&self, last: u64) -> Self {
+        Self {
+            facts: self.facts.iter().filter(|it| *it.indexes.end() <= last).cloned().collect(),
+            changes: self.changes.range(..=last).map(|(at, key)| (*at, key.clone())).collect(),
+            skipped: self.skipped.iter().filter(|(it, _)| it.end <= last).cloned().collect(),
+            rejected: BTreeSet::new(),
+            index_max: self.index_max.min(last),
+        }
     }
 
     /// Records the state of `key` at `index`. A value has been there since its modified index.

@@ -4,6 +4,7 @@
 //! quorum read must also not be behind any response that arrived before it was sent, or behind what any member had
 //! applied by then.
 
+mod histories;
 mod history;
 mod request;
 pub mod ttls;
@@ -11,14 +12,16 @@ pub mod users;
 
 use std::cell::RefCell;
 use std::rc::Rc;
+use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use tokio::time::sleep;
 
+use self::histories::Histories;
 use self::history::{History, State};
 use self::request::{Node, Response};
 use crate::clients::{Clients, Shared};
-use crate::machine::clock::seconds_between;
+use crate::machine::clock::{self, seconds_between};
 use crate::machine::network::MachineId;
 use crate::setup::pick;
 use crate::state::v2_freshness::{V2Baseline, V2Header};
@@ -38,21 +41,21 @@ const COMPARE_FAILED: u16 = 101;
 #[derive(Clone)]
 struct Client {
     shared: Rc<Shared>,
-    history: Rc<RefCell<History>>,
+    histories: Rc<RefCell<Histories>>,
 }
 
 /// A request with a definite result.
 struct Exchange {
     /// The request and the server, for a failure's text.
     source: String,
-    /// The highest index that any client had seen when the request was sent.
+    /// The highest index that any client had seen in the responding cluster when the request was sent.
     floor: u64,
     baseline: V2Baseline,
     response: Response,
 }
 
 pub fn start(clients: &Clients) {
-    let client = Client { shared: clients.shared.clone(), history: Rc::default() };
+    let client = Client { shared: clients.shared.clone(), histories: Rc::default() };
     for _ in 0..KEY_CLIENTS {
         drop(clients.process.spawn(client.clone().run(false)));
     }
@@ -62,8 +65,8 @@ pub fn start(clients: &Clients) {
 impl Client {
     async fn run(self, is_watcher: bool) {
         while !self.shared.is_read_only.get() {
-            if self.history.borrow().epoch != self.shared.epoch() {
-                self.history.replace(History::new(self.shared.epoch()));
+            if self.has_forked_since(self.histories.borrow().since) {
+                self.histories.take();
             }
             let (server, key) = (pick(&self.shared.servers.borrow()), pick(&KEYS));
             let _unknown = match rand::random_range(0..10) {
@@ -92,7 +95,7 @@ impl Client {
         }
         let Exchange { source, floor, response, .. } = &exchange;
         let (node, index) = (response.node.as_ref(), response.etcd_index);
-        self.check(|history| {
+        self.check(&exchange.response, |history| {
             check_index(index, if is_quorum { *floor } else { 0 }, source)?;
             history.state(key, index, state_of(node), source)
         });
@@ -114,7 +117,7 @@ impl Client {
         let method = if value.is_some() { "PUT" } else { "DELETE" };
         let exchange = self.send(server, method, format!("{key}?{}", query.join("&"))).await?;
         exchange.check_freshness();
-        self.check(|history| match &exchange.response.node {
+        self.check(&exchange.response, |history| match &exchange.response.node {
             Some(node) => {
                 let previous = exchange.response.prev_node.as_ref().map(|it| it.modified_index);
                 if node.key != key || node.value != value || expected.or(previous) != previous {
@@ -131,11 +134,11 @@ impl Client {
 
     /// Waits for the first event from a recent index on.
     async fn watch(&self, server: MachineId) -> Result<()> {
-        let since = self.history.borrow().index_max.saturating_sub(pick(&WATCH_LAGS)) + 1;
+        let since = self.histories.borrow().recent_index.saturating_sub(pick(&WATCH_LAGS)) + 1;
         let target = format!("{DIRECTORY}?wait=true&recursive=true&waitIndex={since}");
         let exchange = self.send(server, "GET", target).await?;
         let node = exchange.response.node.as_ref().context("no event")?;
-        self.check(|history| {
+        self.check(&exchange.response, |history| {
             check_index(node.modified_index, since, &exchange.source)?;
             history.skip(since..node.modified_index, &exchange.source)?;
             exchange.record_event(history, node)
@@ -146,29 +149,35 @@ impl Client {
 
     /// Fails unless the response has a node, or an error that describes the key.
     async fn send(&self, server: MachineId, method: &str, target: String) -> Result<Exchange> {
-        let floor = self.history.borrow().index_max;
-        let epoch = self.history.borrow().epoch;
+        let (floors, sent_at) = (self.histories.borrow().floors(), clock::now());
         let baseline = V2Baseline::now(server);
         let response = request::send(&self.shared, server, method, &target).await?;
-        ensure!(epoch == self.shared.epoch(), "writes may have been lost meanwhile");
+        ensure!(!self.has_forked_since(sent_at), "the response may be that of a lost history");
         let is_rejected = matches!(response.error_code, Some(KEY_NOT_FOUND | COMPARE_FAILED));
         ensure!(response.node.is_some() || is_rejected, "the outcome is unknown");
         let modified = response.node.as_ref().map_or(0, |node| node.modified_index);
-        let mut history = self.history.borrow_mut();
-        history.index_max = history.index_max.max(response.etcd_index).max(modified);
+        let index = response.etcd_index.max(modified);
+        self.check(&response, |history| {
+            history.index_max = history.index_max.max(index);
+            Ok(())
+        });
+        let floor = floors.get(&response.cluster_id).copied().unwrap_or_default();
+        self.histories.borrow_mut().recent_index = floor.max(index);
         let source = format!("{method} {target} on server {server}");
         Ok(Exchange { source, floor, baseline, response })
     }
 
-    fn check(&self, check: impl FnOnce(&mut History) -> Result<(), String>) {
-        let outcome = check(&mut self.history.borrow_mut());
-        if let Err(violation) = outcome {
-            let mut record = self.shared.record.borrow_mut();
-            record.violation_unless_writes_are_lost(
-                self.history.borrow().epoch,
-                format!("in the v2 API, {violation}"),
-            );
+    /// Runs `check` on the history of the cluster that has sent `response`.
+    fn check(&self, response: &Response, check: impl FnOnce(&mut History) -> Result<(), String>) {
+        let mut histories = self.histories.borrow_mut();
+        if let Err(violation) = histories.of(response.cluster_id).and_then(check) {
+            let text = format!("in the v2 API, {violation}");
+            self.shared.record.borrow_mut().violation_unless_forked(histories.since, text);
         }
+    }
+
+    fn has_forked_since(&self, since: Duration) -> bool {
+        self.shared.record.borrow().has_forked(&(since..=clock::now()))
     }
 }
 
