@@ -14,9 +14,8 @@ use store::MemberId;
 use super::Member;
 use super::health::is_alive;
 
-/// How often a waiting write looks for newer reports. It gives up after two election timeouts, which are eight reports.
+/// How often a waiting write looks for newer reports.
 const CHECK_INTERVAL: Duration = Duration::from_millis(10);
-const WAIT_ELECTIONS_MAX: u64 = 2;
 
 /// The bytes of the writes that this member has admitted, and that have not completed.
 #[derive(Debug, Default)]
@@ -62,7 +61,8 @@ pub fn is_available(member: &Member) -> bool {
 /// quorum needs.
 ///
 /// # Errors
-/// `NoSpace` if no quorum has disk space. `TooManyRequests` if the voters' reports do not catch up with the earlier writes.
+/// `NoSpace` if no quorum has disk space. `NotProposed` if the voters' reports do not catch up with the earlier writes
+/// within the request timeout, for which etcd would also hold the write.
 pub async fn reserve(member: &Member, bytes: u64) -> Result<Reservation<'_>, Error> {
     let mut waited = Duration::ZERO;
     loop {
@@ -77,8 +77,8 @@ pub async fn reserve(member: &Member, bytes: u64) -> Result<Reservation<'_>, Err
             Admission::Reject => return Err(Error::NoSpace),
             Admission::AwaitReports => drop(reservation),
         }
-        if waited >= Duration::from_millis(WAIT_ELECTIONS_MAX * member.limits.election_ms) {
-            return Err(Error::TooManyRequests);
+        if waited >= member.node.request_timeout() {
+            return Err(Error::NotProposed);
         }
         Box::pin(tokio::time::sleep(CHECK_INTERVAL)).await;
         waited += CHECK_INTERVAL;

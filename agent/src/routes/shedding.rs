@@ -19,9 +19,6 @@ use transport::shedding::{CallSummary, REFUSED, Shedding, declared_alternative};
 /// A call that waits for a leader is refused when this much of its time is left, which is enough for another member.
 const REPEAT_TIME: Duration = Duration::from_secs(1);
 
-/// etcd's request timeout is this plus two election timeouts.
-const REQUEST_TIMEOUT_BASE: Duration = Duration::from_secs(5);
-
 /// Whether a gRPC call that arrives now may be refused, at once or after a wait.
 pub fn may_refuse(member: &Member) -> bool {
     member.node.is_shedding() || !member.has_leader()
@@ -110,8 +107,7 @@ fn is_exempt(member: &Member, method: Method, headers: &HeaderMap) -> bool {
 /// How long a call waits for a leader before it may be refused. `None` if the call has too little time for that, as the
 /// repetition of such a call has.
 fn leader_wait(member: &Member, headers: &HeaderMap) -> Option<Duration> {
-    let request_timeout =
-        REQUEST_TIMEOUT_BASE + 2 * Duration::from_millis(member.limits.election_ms);
+    let request_timeout = member.node.request_timeout();
     let timeout = metadata::timeout(headers).unwrap_or(request_timeout);
     timeout.min(request_timeout).checked_sub(REPEAT_TIME)
 }

@@ -1,6 +1,7 @@
 //! The part of the handle that tells whether this member can serve its clients.
 
 use std::sync::atomic::Ordering;
+use std::time::Duration;
 
 use api::Error;
 use store::MemberId;
@@ -29,6 +30,11 @@ impl Node {
     /// Whether the raft log and the database can grow.
     pub fn has_disk_space(&self) -> bool {
         self.shared.has_disk_space()
+    }
+
+    /// How long a request may wait for the cluster: as in etcd, 5 s and two election timeouts.
+    pub fn request_timeout(&self) -> Duration {
+        self.shared.request_timeout
     }
 
     /// Whether the disks of member `id`, which may be this member, can store the entries so far and `further_bytes` more,
