@@ -50,6 +50,7 @@ pub async fn steer(
         if at_arrival.leader.is_none()
             && admission::is_one_step(method)
             && let Some(wait) = leader_wait(member, caller.headers)
+            && !caller.connection.steering.may_be_repetition(&call)
         {
             tokio::time::sleep(wait).await;
             caller.connection.steering.trials_end().await;

@@ -108,6 +108,12 @@ impl Steering {
         }
     }
 
+    /// Whether a gRPC call that has just arrived may repeat a refused one. Its client would not repeat it again, so it
+    /// must not be refused after a wait, whatever becomes of its connection meanwhile.
+    pub fn may_be_repetition(&self, call: &CallSummary) -> bool {
+        self.refusals.lock().recognize(self.client, call, call.arrived_at) != Recognition::New
+    }
+
     /// Whether a gRPC call that has waited here without any effect is refused now.
     pub fn refuses_after_wait(&self, call: CallSummary, headers: &HeaderMap) -> bool {
         if self.state() == Shedding::Off {

@@ -187,6 +187,19 @@ async fn a_call_that_is_refused_after_a_wait_is_not_refused_again() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_repetition_is_recognized_on_a_connection_that_is_ordinary_again() {
+    let server = Server::new(Shedding::NewCalls);
+    let call = Call::of_library("grpc-go/1.60.0");
+    assert!(call.is_refused(&server.on_trial().await.0).await);
+    let (steering, _) = server.on_trial().await;
+    assert!(!call.is_refused(&steering).await);
+    server.state.send_replace(Shedding::AllCalls);
+    assert!(happens(steering.goaway_is_due()).await);
+    assert!(steering.may_be_repetition(&call.summary()));
+    assert!(!steering.may_be_repetition(&Call::new("a").summary()), "identical, but new");
+}
+
+#[tokio::test(start_paused = true)]
 async fn open_calls_end_only_if_all_calls_are_shed_for_the_whole_drain() {
     let server = Server::new(Shedding::NewCalls);
     let (http1, http2) = (server.accept(), server.accept());
