@@ -32,8 +32,9 @@ pub const ALL: &[Scenario] = &[
     ("disk_of_a_follower_pauses_again_and_again", || pause_again_and_again(follower)),
     ("disk_of_the_leader_pauses_again_and_again", || pause_again_and_again(leader)),
     ("network_blinks_again_and_again", network_blinks_again_and_again),
-    ("links_of_the_leader_drop_large_packets", || drop_large_packets(leader)),
-    ("links_of_a_follower_drop_large_packets", || drop_large_packets(follower)),
+    ("links_of_the_leader_drop_large_packets", || drop_large_packets(3, leader)),
+    ("links_of_the_leader_of_seven_drop_large_packets", || drop_large_packets(7, leader)),
+    ("links_of_a_follower_drop_large_packets", || drop_large_packets(3, follower)),
 ];
 
 const FIREWALL_IDLE_MAX: Duration = Duration::from_secs(5);
@@ -69,8 +70,8 @@ fn recur(mut script: Script, recurring: &RecurringFault) -> Script {
     script.expect_same_members(20, &before)
 }
 
-fn drop_large_packets(choose: fn(&Script) -> Vec<MachineId>) -> Script {
-    let mut script = Script::running(Setup::of_size(3));
+fn drop_large_packets(size: usize, choose: fn(&Script) -> Vec<MachineId>) -> Script {
+    let mut script = Script::running(Setup::of_size(size));
     let (before, sick) = (script.member_ids(), choose(&script));
     let lasting = LastingFault::disabling(Fault::MtuBlackHole(sick[0]), sick);
     assert_eq!(script.check_service(&lasting), Ok(()));
