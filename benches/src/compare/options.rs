@@ -10,7 +10,7 @@ use clap::Parser;
 use indicatif::{ProgressBar, ProgressStyle};
 use tempfile::TempDir;
 
-use crate::compare::greedy::presets::Preset;
+use crate::compare::greedy::presets::{self, Preset};
 use crate::compare::processes::Processes;
 use crate::compare::server::{Server, ServerKind};
 use crate::compare::{cases, partial_faults};
@@ -115,6 +115,9 @@ pub struct Options {
     /// The chart's presets for the case `presets`; default: all.
     #[arg(long, value_delimiter = ',')]
     pub presets: Vec<Preset>,
+    /// The loads for the case `presets`, such as greedy-uploads; default: all.
+    #[arg(long, value_delimiter = ',', value_parser = presets::load_names())]
+    pub preset_loads: Vec<String>,
     /// Seconds over which idle CPU time is measured.
     #[arg(long, default_value_t = 10.0)]
     pub idle_seconds: f64,

@@ -1,6 +1,7 @@
 //! The case `presets`: greedy loads on members that have the memory limits of the Helm chart's presets.
 
 use clap::ValueEnum;
+use clap::builder::PossibleValuesParser;
 
 use super::row::Row;
 use super::trial;
@@ -42,15 +43,22 @@ impl Preset {
     }
 }
 
-/// Runs every load under every selected preset. Quorate fails if a member is killed or the modest client fails a call.
+/// Accepts the values of `--preset-loads`.
+pub fn load_names() -> PossibleValuesParser {
+    PossibleValuesParser::new(Row::LOADS.map(Row::name))
+}
+
+/// Runs every selected load under every selected preset. Quorate fails if a member is killed or the modest client fails a call.
 pub fn run(bench: &Bench, members: usize, outcome: &mut Outcome) {
     if !bench.options.wants("presets") {
         return;
     }
     let selected = &bench.options.presets;
     let presets = if selected.is_empty() { Preset::value_variants() } else { selected.as_slice() };
+    let loads = &bench.options.preset_loads;
+    let is_selected = |row: &Row| loads.is_empty() || loads.iter().any(|name| name == row.name());
     for memory_mib in presets.iter().map(|preset| preset.memory_mib()) {
-        for row in Row::LOADS {
+        for row in Row::LOADS.into_iter().filter(is_selected) {
             let case = format!("{} in {memory_mib} MiB", row.name());
             let (mut kills, mut failures) = (Vec::new(), Vec::new());
             for server in &bench.servers {
