@@ -1,5 +1,6 @@
-//! Operating system integration: signals, systemd, memory locking and the process's user.
+//! Operating system integration: signals, systemd, the allocator, memory locking and the process's user.
 
+pub(crate) mod allocator;
 pub(crate) mod mlock;
 pub(crate) mod signals;
 pub(crate) mod systemd;

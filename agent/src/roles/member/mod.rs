@@ -108,6 +108,7 @@ pub(super) fn run_logged(
     supervisor: Option<Arc<dyn Supervisor>>,
 ) -> anyhow::Result<()> {
     host::memory::set_limit(config.tuning.memory_bytes);
+    crate::process::allocator::fit_to_limit(config.tuning.memory_bytes);
     if config.memory_lock {
         crate::process::mlock::lock()?;
     }
