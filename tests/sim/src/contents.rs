@@ -93,11 +93,10 @@ impl Contents {
         Some(self.checkpoints.get(&id).map_or(ttl, |left| ttl.min(*left)))
     }
 
-    /// Whether the user exists, and has a role with any permission.
-    pub fn has_permission(&self, user: &str) -> bool {
-        let Some(user) = self.users.get(user) else { return false };
-        let mut roles = user.roles.iter().filter_map(|name| self.roles.get(name));
-        roles.any(|role| !role.permissions.is_empty())
+    /// Whether the user has the role of the same name, and that role has a permission.
+    pub fn has_permission(&self, name: &str) -> bool {
+        self.users.get(name).is_some_and(|user| user.has_role(name))
+            && self.roles.get(name).is_some_and(|role| !role.permissions.is_empty())
     }
 
     fn without_keys(store: &Store) -> Self {

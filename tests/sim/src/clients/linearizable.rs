@@ -107,10 +107,7 @@ async fn read(connection: &Connection, kind: Read) -> Result<()> {
     match kind {
         Read::Range => connection.unary("KV/Range", &range).await,
         Read::RangeStream => connection.unary("KV/RangeStream", &range).await,
-        Read::Txn => {
-            let success = vec![RequestOp { request: Some(Request::RequestRange(range)) }];
-            connection.unary("KV/Txn", &TxnRequest { success, ..TxnRequest::default() }).await
-        }
+        Read::Txn => connection.unary("KV/Txn", &read_only_txn(&range)).await,
         Read::TimeToLive => {
             connection
                 .unary("Lease/LeaseTimeToLive", &LeaseTimeToLiveRequest { id: -1, keys: false })
@@ -125,4 +122,17 @@ async fn read(connection: &Connection, kind: Read) -> Result<()> {
         Read::User => connection.unary("Auth/UserGet", &AuthUserGetRequest { name: user }).await,
         Read::Role => connection.unary("Auth/RoleGet", &AuthRoleGetRequest { role }).await,
     }
+}
+
+/// One linearizable range, at any place among up to two serializable ones.
+fn read_only_txn(range: &RangeRequest) -> TxnRequest {
+    let count = rand::random_range(1..=3);
+    let linearizable = rand::random_range(0..count);
+    let ranges = (0..count).map(|place| {
+        let range = RangeRequest { serializable: place != linearizable, ..range.clone() };
+        RequestOp { request: Some(Request::RequestRange(range)) }
+    });
+    let mut success: Vec<RequestOp> = ranges.collect();
+    let failure = success.split_off(rand::random_range(0..=count));
+    TxnRequest { compare: Vec::new(), success, failure }
 }

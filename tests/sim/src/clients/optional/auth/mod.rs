@@ -40,6 +40,11 @@ const PERMITTED_RANGE: (&str, &str) = ("auth/b", "auth/d");
 const PERMITTED_KEYS: [&str; 3] = ["auth/b", "auth/c", "auth/cz"];
 const FORBIDDEN_KEYS: [&str; 2] = ["auth/az", "auth/d"];
 
+/// Every user has this role, which may only read one key and only write another.
+const ONE_WAY_ROLE: &str = "one-way";
+const READ_ONLY_KEY: &str = "auth/r";
+const WRITE_ONLY_KEY: &str = "auth/w";
+
 const USER_CLIENTS: usize = 2;
 
 /// The longest time between two changes of a user, in seconds.
@@ -150,7 +155,7 @@ async fn administer(shared: Rc<Shared>, newest: Rc<NewestUser>, end: Duration) {
         }
         if connection.token.is_some() {
             let _abandoned = manage_user(&shared, &connection, &newest).await;
-        } else {
+        } else if add_one_way_role(&connection).await.is_ok() {
             let _unknown = enable(&connection).await;
         }
         sleep(seconds_between(0.5, PHASE_MAX_S)).await;
@@ -175,13 +180,40 @@ async fn add_user(connection: &Connection, name: &str) -> Result<()> {
     connection.unary("Auth/UserAdd", &request).await
 }
 
+async fn add_one_way_role(connection: &Connection) -> Result<()> {
+    let _exists = add_role(connection, ONE_WAY_ROLE).await;
+    for (access, key) in [(Type::Read, READ_ONLY_KEY), (Type::Write, WRITE_ONLY_KEY)] {
+        let perm = Permission { perm_type: access.into(), key: key.into(), ..Default::default() };
+        let request =
+            AuthRoleGrantPermissionRequest { name: ONE_WAY_ROLE.to_owned(), perm: Some(perm) };
+        connection.unary::<()>("Auth/RoleGrantPermission", &request).await?;
+    }
+    Ok(())
+}
+
+async fn add_role(connection: &Connection, name: &str) -> Result<()> {
+    connection.unary("Auth/RoleAdd", &AuthRoleAddRequest { name: name.to_owned() }).await
+}
+
+async fn grant_role(connection: &Connection, user: &str, role: &str) -> Result<()> {
+    let request = AuthUserGrantRoleRequest { user: user.to_owned(), role: role.to_owned() };
+    connection.unary::<()>("Auth/UserGrantRole", &request).await?;
+    count_change();
+    Ok(())
+}
+
 /// Creates a user, hands it to the clients, and changes its rights.
 async fn manage_user(shared: &Shared, connection: &Connection, newest: &NewestUser) -> Result<()> {
     let (name, created_at) = (unique_value(), clock::now());
     add_user(connection, &name).await?;
     count_change();
-    connection.unary::<()>("Auth/RoleAdd", &AuthRoleAddRequest { name: name.clone() }).await?;
+    add_role(connection, &name).await?;
     count_change();
+    grant_role(connection, &name, ONE_WAY_ROLE).await?;
+    // A change of a role must reach all of its users.
+    if rand::random() {
+        grant_role(connection, ROOT, &name).await?;
+    }
     let cluster = Change::GrantPermission.send(connection, &name).await?.cluster_id;
     let token = authenticate(connection, &name).await?;
     let user = Rc::new(User { cluster, created_at, name, token, rights: RefCell::default() });

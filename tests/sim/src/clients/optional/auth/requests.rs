@@ -13,7 +13,8 @@ use api::etcdserverpb::{
 use tokio::time::{sleep, timeout};
 
 use super::rights::Use;
-use super::{FORBIDDEN_KEYS, NewestUser, PERMITTED_KEYS, PERMITTED_RANGE, User};
+use super::{FORBIDDEN_KEYS, PERMITTED_KEYS, PERMITTED_RANGE, READ_ONLY_KEY, WRITE_ONLY_KEY};
+use super::{NewestUser, User};
 use crate::clients::grpc::{AnyResponse, Connection};
 use crate::clients::optional::{has_text, unique_value};
 use crate::clients::{Shared, mix};
@@ -24,7 +25,7 @@ use crate::trace;
 const PAUSE_MAX_S: f64 = 0.7;
 const RECONNECT_PROBABILITY: f64 = 0.05;
 
-/// The share of the requests that name a key outside the user's range.
+/// The share of the requests that name a key that the user may not use in that way.
 const FORBIDDEN_PROBABILITY: f64 = 0.25;
 
 /// Long enough for a watch to meet a change of its user's rights.
@@ -35,18 +36,39 @@ enum Kind {
     Put,
     Read,
     Delete,
+    /// These also read the key's previous value.
+    PutWithPrevious,
+    DeleteWithPrevious,
     /// A transaction that writes a permitted key, and names another key in one more place.
     TxnWithComparison,
     TxnWithUntakenBranch,
 }
 
-const KINDS: [(&str, u32, Kind); 5] = [
+const KINDS: [(&str, u32, Kind); 7] = [
     ("user's put", 4, Kind::Put),
     ("user's read", 4, Kind::Read),
     ("user's deletion", 1, Kind::Delete),
+    ("user's put with the previous value", 1, Kind::PutWithPrevious),
+    ("user's deletion with the previous value", 1, Kind::DeleteWithPrevious),
     ("user's transaction with a comparison", 1, Kind::TxnWithComparison),
     ("user's transaction with two branches", 1, Kind::TxnWithUntakenBranch),
 ];
+
+impl Kind {
+    /// A key outside the user's range, or one for which the user has only the other right.
+    fn forbidden_key(self) -> &'static str {
+        if rand::random() {
+            return pick(&FORBIDDEN_KEYS);
+        }
+        match self {
+            Self::Put | Self::Delete | Self::TxnWithUntakenBranch => READ_ONLY_KEY,
+            Self::Read | Self::TxnWithComparison => WRITE_ONLY_KEY,
+            Self::PutWithPrevious | Self::DeleteWithPrevious => {
+                pick(&[READ_ONLY_KEY, WRITE_ONLY_KEY])
+            }
+        }
+    }
+}
 
 /// Stays on a server for as long as it responds, whether or not it permits the requests.
 pub(super) async fn use_keys(shared: Rc<Shared>, newest: Rc<NewestUser>) {
@@ -70,7 +92,7 @@ pub(super) async fn use_keys(shared: Rc<Shared>, newest: Rc<NewestUser>) {
 /// tokens when it restarts or installs a snapshot.
 async fn request(shared: &Shared, user: &User, connection: &Connection) -> Result<()> {
     let (kind, is_forbidden) = (mix::choose(&KINDS), rand::random_bool(FORBIDDEN_PROBABILITY));
-    let key = if is_forbidden { pick(&FORBIDDEN_KEYS) } else { pick(&PERMITTED_KEYS) };
+    let key = if is_forbidden { kind.forbidden_key() } else { pick(&PERMITTED_KEYS) };
     let (settled, sent_at, server) =
         (user.rights.borrow().settled(), clock::now(), connection.server);
     let (what, outcome) = send(connection, kind, key).await;
@@ -114,7 +136,7 @@ async fn request(shared: &Shared, user: &User, connection: &Connection) -> Resul
     }
     if let Some(ResponseHeader { revision, .. }) = header {
         // A deletion may find no key.
-        let is_write = !matches!(kind, Kind::Read | Kind::Delete);
+        let is_write = !matches!(kind, Kind::Read | Kind::Delete | Kind::DeleteWithPrevious);
         user.rights.borrow_mut().add_use(Use { server, what, revision, is_write });
         user.judge_uses(shared);
     }
@@ -134,8 +156,12 @@ async fn send(
             let range = RangeRequest { key: key.into(), ..RangeRequest::default() };
             ("a read", connection.unary("KV/Range", &range).await)
         }
-        Kind::Delete => {
-            let delete = DeleteRangeRequest { key: key.into(), ..DeleteRangeRequest::default() };
+        Kind::PutWithPrevious => {
+            ("a put", connection.unary("KV/Put", &PutRequest { prev_kv: true, ..put(key) }).await)
+        }
+        Kind::Delete | Kind::DeleteWithPrevious => {
+            let prev_kv = matches!(kind, Kind::DeleteWithPrevious);
+            let delete = DeleteRangeRequest { key: key.into(), prev_kv, ..Default::default() };
             ("a deletion", connection.unary("KV/DeleteRange", &delete).await)
         }
         Kind::TxnWithComparison => {

@@ -28,6 +28,8 @@ use crate::state::v2_freshness::{V2Baseline, V2Header};
 use crate::trace;
 
 const KEY_CLIENTS: usize = 2;
+/// Enough that one of them often waits on a member that lags.
+const WATCHERS: usize = 4;
 const DIRECTORY: &str = "/sim";
 const KEYS: [&str; 3] = ["/sim/a", "/sim/b", "/sim/c"];
 const PAUSE_MAX_S: f64 = 1.2;
@@ -59,7 +61,9 @@ pub fn start(clients: &Clients) {
     for _ in 0..KEY_CLIENTS {
         drop(clients.process.spawn(client.clone().run(false)));
     }
-    drop(clients.process.spawn(client.run(true)));
+    for _ in 0..WATCHERS {
+        drop(clients.process.spawn(client.clone().run(true)));
+    }
 }
 
 impl Client {

@@ -21,6 +21,11 @@ pub const DIRECTORY: &str = "/ttl";
 
 const TTLS_S: [u64; 3] = [2, 5, 20];
 const REFRESHES_MAX: usize = 3;
+
+/// The share of the keys that a write without a TTL makes permanent, and the conditions of such a write.
+const PERMANENT_PROBABILITY: f64 = 0.25;
+const CONDITIONS: [&str; 3] = ["", "&prevExist=true", "&prevValue=alive"];
+
 const PAUSE: Duration = Duration::from_secs(1);
 
 /// A key is late if one leader commits this many writes, a pause apart, after the key's deadline.
@@ -62,6 +67,9 @@ impl Key<'_> {
             sleep(seconds_between(0.3, 1.0).mul_f64(self.ttl.as_secs_f64())).await;
             self.write("refresh=true&prevExist=true").await?;
         }
+        if rand::random_bool(PERMANENT_PROBABILITY) {
+            return self.make_permanent().await;
+        }
         let (mut leader, mut writes) = (None, 0);
         while writes < WRITES_AFTER_DEADLINE_MAX {
             sleep(PAUSE).await;
@@ -79,6 +87,21 @@ impl Key<'_> {
             }
         }
         self.report(&format!("still exists after its deadline of {:.2?}", self.latest));
+        Ok(())
+    }
+
+    /// A write without a TTL removes the key's deadline.
+    async fn make_permanent(&mut self) -> Result<()> {
+        ensure!(!self.shared.is_read_only.get(), "the clients have stopped writing");
+        let target = format!("{}?value=alive{}", self.path, pick(&CONDITIONS));
+        let written = self.send("PUT", &target).await?;
+        written.node.context("the key has expired")?;
+        sleep(self.ttl + PAUSE).await;
+        let read = self.send("GET", &format!("{}?quorum=true", self.path)).await?;
+        if read.node.is_none() && read.cluster_id == written.cluster_id {
+            self.report("has expired, although its last write had no TTL");
+        }
+        trace::count("client v2 key made permanent");
         Ok(())
     }
 
