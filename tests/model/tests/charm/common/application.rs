@@ -15,9 +15,8 @@ use crate::fake::Fake;
 
 /// Name of the application.
 pub const APP: &str = "etcd";
-/// Timeout for the cluster to reach the expected state. Turning TLS on or off takes several rolling restarts, and each
-/// member needs up to 15 s on a busy machine.
-pub const SETTLE: Duration = Duration::from_secs(300);
+/// Timeout for the cluster to reach the expected state.
+pub const SETTLE: Duration = Duration::from_secs(120);
 /// The same on simulated time, where only the regular update-status hooks run.
 const SIMULATED_SETTLE: Duration = Duration::from_secs(1800);
 /// Lines of each service's log that a failed test shows.
