@@ -27,3 +27,10 @@
   file: crates/store/src/state/auth/apply.rs
   original: changes.push(AuthChange::UserRemoved(name.to_owned()));
   replacement: if !MUTANT { ORIGINAL }
+
+- name: delete_returns_previous_values_without_read_permission
+  file: crates/store/src/state/auth/check.rs
+  original: |-
+    self.check_read(who, &request.key, &request.range_end)?;
+  replacement: |-
+    if !MUTANT { ORIGINAL }

@@ -31,3 +31,10 @@
   file: crates/store/src/state/compact.rs
   original: upto.min(self.compacted)
   replacement: (if MUTANT { self.compacted } else { ORIGINAL })
+
+- name: loaded_compact_revision_is_one_too_low
+  file: crates/store/src/state/loader.rs
+  original: |-
+    self.store.compacted = revision;
+  replacement: |-
+    if MUTANT && revision > 1 { self.store.compacted = revision - 1; } else { ORIGINAL }

@@ -111,3 +111,17 @@
   file: agent/src/services/lease/keep_alive.rs
   original: let question = numbers(ids.iter().copied());
   replacement: let mut ids = ids; if MUTANT { ids.sort_unstable(); } ORIGINAL
+
+- name: key_moved_to_another_lease_stays_on_the_old_one
+  file: crates/store/src/state/lease.rs
+  original: |-
+    lease.keys.remove(key);
+  replacement: |-
+    if !MUTANT || to == LeaseId::NONE { ORIGINAL }
+
+- name: renewal_is_acknowledged_before_checkpoint_is_cleared
+  file: agent/src/services/lease/peer.rs
+  original: |-
+    member.lessor.clear_checkpoints(&member.node, term, &ids).await?;
+  replacement: |-
+    if !MUTANT { ORIGINAL }

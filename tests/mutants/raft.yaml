@@ -136,3 +136,17 @@
   file: crates/raft/src/consensus/contact.rs
   original: shared.pool.proposals(id).give_up_if_silent(then).await;
   replacement: if !MUTANT { ORIGINAL }
+
+- name: removal_check_counts_the_member_being_removed
+  file: crates/raft/src/membership/members.rs
+  original: |-
+    membership.voter_ids().filter(|id| *id != member).collect()
+  replacement: |-
+    (if MUTANT { membership.voter_ids().collect::<Vec<u64>>() } else { ORIGINAL })
+
+- name: write_contained_in_snapshot_is_retried
+  file: crates/raft/src/state_machine/waiters.rs
+  original: |-
+    waiter.only_in = None;
+  replacement: |-
+    if !MUTANT { ORIGINAL }

@@ -46,3 +46,10 @@
         machine.apply_all(stream::iter([Ok((entry, None))])).await?;
     }
     ORIGINAL
+
+- name: revision_jump_does_not_mark_history_compacted
+  file: crates/storage/src/backend/handle/stored.rs
+  original: |-
+    schema::set_meta(&connection, schema::META_COMPACTED, revision).map_err(at)?;
+  replacement: |-
+    if !MUTANT { ORIGINAL }
