@@ -26,7 +26,10 @@ pub async fn programs_survive_migration_rolling_restart_and_killed_leaders(ours:
     let mut workload = Workload::start(&cluster).await;
     workload.operate(&cluster, "the start on etcd").await;
 
+    // Patroni may demote its primary at once if the only member stops in the middle of a cycle.
+    workload.patroni.set_paused(true).await;
     migrate_in_place(&mut cluster, &ours).await;
+    workload.patroni.set_paused(false).await;
     workload.operate(&cluster, "the migration").await;
     workload.wait_for_renewals(&cluster).await;
 

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use ::http::Method;
-use quorate_tests::{Cluster, Port, Process, WebRequest};
+use quorate_tests::{Cluster, Port, Process, WebRequest, fetch};
 use regex::Regex;
 use serde_json::{Value, json};
 
@@ -65,6 +65,20 @@ impl Patroni {
         self.primary.wait_for_role("primary").await;
         self.replicate_row(round).await;
         self.primary.assert_never_demoted();
+    }
+
+    /// Does what `patronictl pause --wait` and `patronictl resume --wait` do.
+    pub async fn set_paused(&self, is_paused: bool) {
+        let request = self.primary.request(Method::PATCH, "/config", &json!({"pause": is_paused}));
+        retry("Patroni stores its mode", async || http(request.clone()).await).await;
+        for node in [&self.primary, &self.replica] {
+            retry(&format!("{} follows the mode", node.name), async || {
+                let page = fetch(WebRequest::get(&node.rest_port.address(), "/patroni")).await?;
+                let status: Value = serde_json::from_str(&page.body).unwrap_or_default();
+                expect_equal(&(status["pause"] == true).to_string(), &is_paused.to_string())
+            })
+            .await;
+        }
     }
 
     /// Promotes the replica, which releases the leader key and acquires it again.
