@@ -10,6 +10,7 @@ use std::time::Duration;
 use api::Error;
 use health::VoterSet;
 use store::MemberId;
+use tokio::time::Instant;
 
 use super::Member;
 use super::health::is_alive;
@@ -64,7 +65,7 @@ pub fn is_available(member: &Member) -> bool {
 /// `NoSpace` if no quorum has disk space. `NotProposed` if the voters' reports do not catch up with the earlier writes
 /// within the request timeout, for which etcd would also hold the write.
 pub async fn reserve(member: &Member, bytes: u64) -> Result<Reservation<'_>, Error> {
-    let mut waited = Duration::ZERO;
+    let mut waiting_since = None;
     loop {
         let earlier_bytes = member.admitted_bytes.0.fetch_add(bytes, Ordering::Relaxed);
         let reservation = Reservation { admitted: &member.admitted_bytes, bytes };
@@ -77,11 +78,11 @@ pub async fn reserve(member: &Member, bytes: u64) -> Result<Reservation<'_>, Err
             Admission::Reject => return Err(Error::NoSpace),
             Admission::AwaitReports => drop(reservation),
         }
-        if waited >= member.node.request_timeout() {
+        if waiting_since.get_or_insert_with(Instant::now).elapsed() >= member.node.request_timeout()
+        {
             return Err(Error::NotProposed);
         }
         Box::pin(tokio::time::sleep(CHECK_INTERVAL)).await;
-        waited += CHECK_INTERVAL;
     }
 }
 
