@@ -125,12 +125,12 @@ impl Quota {
     }
 }
 
-/// Admits a command according to the bytes that it may add. A command that adds none always passes. The caller keeps
-/// the reservation until the command is applied.
+/// Admits a command according to the bytes that it may add. A command that adds none always passes; any other may wait.
+/// The caller keeps the reservation until the command is applied.
 ///
 /// # Errors
-/// `RequestTooLarge` beyond [`COPIED_BYTES_MAX`]. `NoSpace` while the alarm is on, when the disk is full, when no quorum has
-/// disk space, and when the write would cross the quota; the last raises the alarm for the whole cluster.
+/// `RequestTooLarge` beyond [`COPIED_BYTES_MAX`]. `NoSpace` while the alarm is on, when the disk is full and no other voter
+/// serves or this member lags, and when the write would cross the quota; the last raises the alarm for the whole cluster.
 /// `TooManyRequests` while the deletion of compacted rows stays far behind.
 /// Those of [`quorum_space::reserve`], and of [`quota_compaction::run`] if the write has to wait for a compaction.
 pub(super) async fn admit<'a>(

@@ -1,7 +1,7 @@
 //! The first revision of a recovered or restored cluster. Clients may have seen revisions that only the lost members
 //! had, so the new cluster begins far above the highest known one.
 //!
-//! A member computes that revision only here. The v2 index rises by the same amount: see
+//! The v2 index rises by the same amount: see
 //! `store::v2::Index::after_skipping`.
 //!
 //! The charm restores without a member. `hooks/src/features/backup/restore/attempt.rs` computes a `--bump-revision`:

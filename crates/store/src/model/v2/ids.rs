@@ -5,7 +5,8 @@ use std::fmt;
 /// The database stores an index as a signed number, and later writes need indexes too.
 const SKIPPED_INDEX_MAX: u64 = i64::MAX.cast_unsigned() / 2;
 
-/// Counts the successful writes to the tree; 0 before the first. Clients see it as `X-Etcd-Index`, with 1 for 0.
+/// Rises by one with each successful write, and jumps in a recovery or restore; 0 before the first write.
+/// Clients see it as `X-Etcd-Index`, with 1 for 0.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Index(pub u64);
 
