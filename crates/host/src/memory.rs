@@ -1,6 +1,6 @@
 //! The memory budget: the size of every buffer that load can fill, as a share of the process's memory limit.
 //!
-//! The buffers add up to seven eighths of the limit. No load fills them all at once, which leaves memory for the key
+//! The buffers add up to nine tenths of the limit. No load fills them all at once, which leaves memory for the key
 //! index, the connections and the allocator. `docs/reference/limits.md` shows the table to operators.
 
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
@@ -30,6 +30,12 @@ pub enum Buffer {
     WaitingWrites,
     /// Writes that raft is replicating.
     WriteWindow,
+    /// Appends on their way to one follower, which both members keep in memory.
+    AppendsInFlight,
+    /// One write to the raft log. One read from it takes half as much.
+    LogBatch,
+    /// Cached entries that have not been applied.
+    UnappliedEntries,
     /// Applied writes that the database has not committed.
     DatabaseQueue,
     /// The key-value pairs that are copied into the responses to writes while they are applied.
@@ -84,6 +90,10 @@ impl Buffer {
             Self::WaitingRequests => (8, 4 * MIB, 512 * MIB),
             Self::WaitingWrites => (12, 8 * MIB, 256 * MIB),
             Self::WriteWindow => (64, MIB, 32 * MIB),
+            // The most fills a link of 1 Gbit/s up to a round trip of 60 ms.
+            Self::AppendsInFlight => (48, 4 * MIB, 8 * MIB),
+            Self::LogBatch => (96, 2 * MIB, 8 * MIB),
+            Self::UnappliedEntries => (96, 2 * MIB, 16 * MIB),
             Self::DatabaseQueue => (32, 4 * MIB, 16 * MIB),
             Self::WriteResponses => (64, MIB, 64 * MIB),
             Self::Responses => (8, 8 * MIB, 512 * MIB),
@@ -121,10 +131,11 @@ mod tests {
         let requests = [Requests, WaitingRequests, WaitingWrites, WriteWindow, DatabaseQueue];
         let responses = [WriteResponses, Responses, RowLists];
         let watches = [WatchOutboxes, WatchInbox, WatchBatch, WatchBatch];
-        let all = [&requests[..], &responses, &watches, &[ValueCache, LogLines]].concat();
+        let log = [AppendsInFlight, LogBatch, UnappliedEntries];
+        let all = [&requests[..], &log, &responses, &watches, &[ValueCache, LogLines]].concat();
         for limit_bytes in [192 * MIB, 384 * MIB, 1024 * MIB, 12_288 * MIB] {
             let sum: u64 = all.iter().map(|buffer| buffer.bytes_under(limit_bytes)).sum();
-            assert!(sum <= limit_bytes / 8 * 7, "{sum} of {limit_bytes}");
+            assert!(sum <= limit_bytes / 10 * 9, "{sum} of {limit_bytes}");
         }
     }
 

@@ -7,6 +7,7 @@ use std::ops::{Bound, RangeBounds};
 use std::sync::Arc;
 
 use futures::{Stream, stream};
+use host::memory::Buffer;
 use openraft::storage::RaftLogReader;
 use openraft::{EntryPayload, OptionalSend};
 use parking_lot::Mutex;
@@ -19,9 +20,6 @@ use crate::model::types::{Entry, TypeConfig, Vote};
 /// Maximum size of one replication request. openraft limits only the number of entries, and 300 entries of 1.5 MiB
 /// would make a request of 450 MiB.
 const REPLICATION_BYTES_MAX: u64 = 1 << 20;
-
-/// Maximum bytes read from the segment log in one step of a longer read.
-const READ_BYTES_MAX: u64 = 4 << 20;
 
 /// The largest command that openraft gets to hold before it is applied. It reads up to 1,024 entries ahead.
 const PREFETCHED_ENTRY_BYTES_MAX: usize = 4 << 10;
@@ -107,8 +105,9 @@ impl<'a> EntryLoader<'a> {
     }
 }
 
+/// Maximum bytes read from the segment log in one step of a longer read.
 fn read_bytes_max() -> u64 {
-    host::limit("log read bytes", READ_BYTES_MAX, 256..=16_384)
+    host::limit("log read bytes", Buffer::LogBatch.bytes() as u64 / 2, 256..=16_384)
 }
 
 /// Decodes a log record into a raft entry.
@@ -285,7 +284,7 @@ mod tests {
                     loader.load(placeholder).expect("readable").to_bytes(),
                     expected.to_bytes()
                 );
-                assert!(loader.read_ahead.len() as u64 * (500 << 10) <= READ_BYTES_MAX);
+                assert!(loader.read_ahead.len() as u64 * (500 << 10) <= read_bytes_max());
             }
             assert!(loader.read_ahead.is_empty(), "entries beyond the range were read");
         }

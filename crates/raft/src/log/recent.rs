@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
+use host::memory::Buffer;
 use openraft::EntryPayload;
 
 use crate::model::codec::encode_payload;
@@ -13,8 +14,9 @@ use crate::model::types::Entry;
 /// Payload bytes above which applied entries are evicted. They are then read from the segment log.
 const RECENT_BYTES_MAX: usize = 1 << 20;
 
-/// Unapplied entries stay until the cache's memory is this many times [`RECENT_BYTES_MAX`]. An entry that is evicted
-/// earlier is read from disk and checksummed again for each follower, and once more to be applied.
+/// Unapplied entries stay until the cache's memory is this many times [`RECENT_BYTES_MAX`], or
+/// [`Buffer::UnappliedEntries`]. An entry that is evicted earlier is read from disk and checksummed again for each
+/// follower, and once more to be applied.
 const UNAPPLIED_FACTOR_MAX: usize = 16;
 
 /// A contiguous run of entries that ends with the last one of the log.
@@ -98,9 +100,10 @@ impl RecentEntries {
 
     fn evict(&mut self) {
         let bytes_max = host::limit("entry cache bytes", RECENT_BYTES_MAX, 64..=16_384);
+        let unapplied_max = Buffer::UnappliedEntries.bytes().min(UNAPPLIED_FACTOR_MAX * bytes_max);
         while self.bytes > bytes_max && self.entries.len() > 1 {
             let is_applied = Some(self.entries[0].log_id.index) <= self.applied;
-            if !is_applied && self.memory_bytes <= UNAPPLIED_FACTOR_MAX * bytes_max {
+            if !is_applied && self.memory_bytes <= unapplied_max {
                 break;
             }
             self.pop_front();

@@ -9,6 +9,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use futures::stream::{self, BoxStream, Stream, StreamExt};
+use host::memory::Buffer;
 use openraft::OptionalSend;
 use openraft::errors::{NetworkError, RPCError, ReplicationClosed, StreamingError, Unreachable};
 use openraft::network::{RPCOption, RaftNetworkFactory, RaftNetworkV2};
@@ -44,8 +45,6 @@ const VOTE_TIMEOUT_FACTOR: u32 = 10;
 
 /// Appends on their way to one follower: enough for 2,000 rounds a second and their commit notices over 60 ms.
 const APPENDS_IN_FLIGHT_MAX: usize = 256;
-/// Their total size, which both members keep in memory. Fills a link of 1 Gbit/s up to a round trip of 60 ms.
-const APPEND_BYTES_IN_FLIGHT_MAX: usize = 8 << 20;
 
 /// The size of a snapshot chunk, and the timeout for storing one.
 const SNAPSHOT_CHUNK_BYTES: usize = 1 << 20;
@@ -203,7 +202,7 @@ impl RaftNetworkV2<TypeConfig> for Network {
 /// An append that awaits its reply, or could not be sent.
 struct PendingAppend {
     reply: Result<oneshot::Receiver<Result<Bytes, LinkError>>, LinkError>,
-    /// The append's share of [`APPEND_BYTES_IN_FLIGHT_MAX`].
+    /// The append's share of [`Buffer::AppendsInFlight`].
     share: OwnedSemaphorePermit,
     vote: Vote,
 }
@@ -222,11 +221,12 @@ async fn send_appends<S>(link: Arc<Link>, mut input: S, replies: mpsc::Sender<Pe
 where
     S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Unpin,
 {
-    let budget = Arc::new(Semaphore::new(APPEND_BYTES_IN_FLIGHT_MAX));
+    let bytes_max = Buffer::AppendsInFlight.bytes();
+    let budget = Arc::new(Semaphore::new(bytes_max));
     while let Some(request) = input.next().await {
         let (payload, vote) = (wire::put_append(&request), request.vote);
         drop(request);
-        let bytes = payload.len().min(APPEND_BYTES_IN_FLIGHT_MAX) as u32;
+        let bytes = payload.len().min(bytes_max) as u32;
         let Ok(share) = budget.clone().acquire_many_owned(bytes).await else { return };
         let reply = link.send(Kind::Append, payload).await;
         let failed = reply.is_err();

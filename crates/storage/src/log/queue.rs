@@ -44,9 +44,6 @@ impl Job {
     }
 }
 
-/// Maximum payload bytes per batch. A single larger job is not split.
-const BATCH_BYTES_MAX: usize = 8 << 20;
-
 /// Calls that wait. Bounded by the proposals and replication requests in flight, which the raft
 /// layer bounds: blocking its task here would cost it its leadership.
 #[derive(Default)]
@@ -110,7 +107,8 @@ impl Queue {
         while let Some(job) = state.jobs.pop_front() {
             bytes += job.bytes();
             taken.jobs.push(job);
-            if bytes > BATCH_BYTES_MAX {
+            // A single larger job is not split.
+            if bytes > host::memory::Buffer::LogBatch.bytes() {
                 break;
             }
         }
