@@ -30,8 +30,9 @@ pub struct HashKv {
 /// The name of etcd's bbolt bucket for rows, which is the first input to its hash.
 const BUCKET: &[u8] = b"key";
 
-/// Rows checked for reachability per lock acquisition.
+/// Rows checked for reachability per lock acquisition, and the size from which fewer are. They wait in memory.
 const CHECKED_ROWS_MAX: usize = 256;
+const CHECKED_BYTES_MAX: usize = 1 << 20;
 
 /// Hashes the rows up to `revision` (0 for the current revision). The result depends only on that revision and the
 /// compaction revision: compacted rows are excluded even if they have not been physically removed yet.
@@ -146,6 +147,7 @@ impl Scope {
             compacted: self.compacted,
             nothing_is_kept: self.nothing_is_kept,
             unchecked: vec![],
+            unchecked_bytes: 0,
             crc: crc32c::crc32c(BUCKET),
         };
         let mut outcome = Ok(());
@@ -175,6 +177,7 @@ struct Hasher<'a> {
     nothing_is_kept: bool,
     /// Rows at or below the compaction revision that still need a reachability check.
     unchecked: Vec<FreshRow>,
+    unchecked_bytes: usize,
     crc: u32,
 }
 
@@ -182,8 +185,9 @@ impl Hasher<'_> {
     /// Takes the next row in order of revision.
     fn row(&mut self, row: FreshRow) -> Result<(), Stop> {
         if row.0.main <= self.compacted {
+            self.unchecked_bytes += row.2.memory_bytes();
             self.unchecked.push(row);
-            if self.unchecked.len() < CHECKED_ROWS_MAX {
+            if self.unchecked.len() < CHECKED_ROWS_MAX && self.unchecked_bytes < CHECKED_BYTES_MAX {
                 return Ok(());
             }
             return self.check();
@@ -212,7 +216,7 @@ impl Hasher<'_> {
         })?;
         rows.iter().for_each(|(revision, kind, record)| self.add(*revision, *kind, record));
         rows.clear();
-        self.unchecked = rows;
+        (self.unchecked, self.unchecked_bytes) = (rows, 0);
         Ok(())
     }
 
