@@ -34,6 +34,8 @@ pub enum Buffer {
     AppendsInFlight,
     /// One write to the raft log. One read from it takes half as much.
     LogBatch,
+    /// Entries that the leader's own disk has not stored. Its followers can commit them without it.
+    UnsyncedEntries,
     /// Cached entries that have not been applied.
     UnappliedEntries,
     /// Applied writes that the database has not committed.
@@ -93,6 +95,7 @@ impl Buffer {
             // The most fills a link of 1 Gbit/s up to a round trip of 60 ms.
             Self::AppendsInFlight => (48, 4 * MIB, 8 * MIB),
             Self::LogBatch => (96, 2 * MIB, 8 * MIB),
+            Self::UnsyncedEntries => (64, 2 * MIB, 64 * MIB),
             Self::UnappliedEntries => (96, 2 * MIB, 16 * MIB),
             Self::DatabaseQueue => (32, 4 * MIB, 16 * MIB),
             Self::WriteResponses => (64, MIB, 64 * MIB),
@@ -131,7 +134,7 @@ mod tests {
         let requests = [Requests, WaitingRequests, WaitingWrites, WriteWindow, DatabaseQueue];
         let responses = [WriteResponses, Responses, RowLists];
         let watches = [WatchOutboxes, WatchInbox, WatchBatch, WatchBatch];
-        let log = [AppendsInFlight, LogBatch, UnappliedEntries];
+        let log = [AppendsInFlight, LogBatch, UnsyncedEntries, UnappliedEntries];
         let all = [&requests[..], &log, &responses, &watches, &[ValueCache, LogLines]].concat();
         for limit_bytes in [192 * MIB, 384 * MIB, 1024 * MIB, 12_288 * MIB] {
             let sum: u64 = all.iter().map(|buffer| buffer.bytes_under(limit_bytes)).sum();

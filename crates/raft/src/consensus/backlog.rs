@@ -2,7 +2,7 @@
 //!
 //! A member's own clients wait for its applying, but the clients of other members do not, and so can keep the backlog
 //! growing. The member first slows what feeds the backlog, then delays its own clients, and only then rejects them.
-//! If the member is a follower, the leader slows down for it.
+//! If the member is a follower, the leader slows down for it. A leader also slows down for its own raft log.
 
 #[cfg(test)]
 mod tests;
@@ -10,6 +10,7 @@ mod tests;
 use std::time::Duration;
 
 use api::Error;
+use host::memory::Buffer;
 use store::Command;
 use tokio::time::{Instant, timeout};
 
@@ -33,6 +34,22 @@ impl Shared {
     /// Gives applying a head start if it has fallen behind.
     pub(super) async fn yield_to_apply(&self) {
         self.shorten_backlog(ENTRIES_BEHIND_SLOW, SLOWDOWN_MAX).await;
+    }
+
+    /// Returns whether more entries fit into [`Buffer::UnsyncedEntries`], after a wait of at most [`SLOWDOWN_MAX`].
+    pub(super) async fn yield_to_log(&self) -> bool {
+        let bytes_max = Buffer::UnsyncedEntries.bytes() as u64;
+        let bytes_max = host::limit("unsynced log bytes", bytes_max, 4096..=65_536);
+        let is_full = || self.write_progress.unsynced_bytes() > bytes_max;
+        if !is_full() {
+            return true;
+        }
+        let drained = async {
+            while is_full() {
+                tokio::time::sleep(PAUSE_MIN).await;
+            }
+        };
+        timeout(SLOWDOWN_MAX, drained).await.is_ok()
     }
 
     /// Pauses after `count` proposals if another voter has fallen behind.

@@ -80,7 +80,14 @@ impl GroupCommitTask {
         let mut group = Vec::new();
         while self.queue.recv_many(&mut group, TAKEN_MAX).await > 0 {
             shared.yield_to_apply().await;
+            let has_log_memory = shared.yield_to_log().await;
             self.gather(&mut group, shared.local.machine.is_alone()).await;
+            if !has_log_memory {
+                // Their members propose them again until the request timeout. The leader's own decisions are small.
+                for proposal in group.extract_if(.., |it| !it.is_leaders_decision) {
+                    (proposal.refuse)();
+                }
+            }
             let count = group.len();
             // If this task yielded, raft would start a round with only part of the group.
             if unconstrained(self.submit(&shared, &mut group)).await.is_err() {

@@ -215,9 +215,8 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         }
         drop((recent, history));
         self.snapshot_trigger.appended(bytes);
-        let done =
-            self.write_progress.follow(Box::new(move |result| callback.io_completed(result)));
-        self.reader.log.append(records, done);
+        let done = Box::new(move |result| callback.io_completed(result));
+        self.reader.log.append(records, self.write_progress.follow_append(bytes, done));
         // After the append, so that the log's last index covers every byte that was counted before it is read.
         self.write_progress.count_appended(bytes);
         Ok(())

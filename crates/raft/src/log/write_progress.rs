@@ -16,6 +16,7 @@ pub(crate) struct WriteProgress {
     done: AtomicU64,
     committed: AtomicU64,
     appended_bytes: AtomicU64,
+    unsynced_bytes: AtomicU64,
     /// Wakes the task that watches the disks, which sleeps while a single member is idle.
     pub(crate) submitted: Notify,
     /// The newest write of the vote. Votes are rare, so this one may take a lock.
@@ -43,6 +44,21 @@ impl WriteProgress {
             write_progress.done.fetch_add(1, Relaxed);
             done(result);
         })
+    }
+
+    /// Like [`Self::follow`], for an append of entries that stay in memory until it completes.
+    pub(super) fn follow_append(self: &Arc<Self>, bytes: u64, done: Done) -> Done {
+        self.unsynced_bytes.fetch_add(bytes, Relaxed);
+        let write_progress = self.clone();
+        self.follow(Box::new(move |result| {
+            write_progress.unsynced_bytes.fetch_sub(bytes, Relaxed);
+            done(result);
+        }))
+    }
+
+    /// The size of the entries that were appended and are not yet on disk.
+    pub(crate) fn unsynced_bytes(&self) -> u64 {
+        self.unsynced_bytes.load(Relaxed)
     }
 
     /// Counts the size of entries that are about to be appended.

@@ -44,8 +44,7 @@ impl Job {
     }
 }
 
-/// Calls that wait. Bounded by the proposals and replication requests in flight, which the raft
-/// layer bounds: blocking its task here would cost it its leadership.
+/// Calls that wait. The raft layer bounds their size, because blocking its task here would cost it its leadership.
 #[derive(Default)]
 pub(super) struct Queue {
     state: Mutex<State>,

@@ -1,12 +1,18 @@
 //! Real members in one process, whose writer threads are held as a hanging disk would hold them. They show that the
 //! sampler, the guard and the checks are connected. The judge's rules have traces.
 
-use std::sync::mpsc;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::{Arc, mpsc};
 use std::time::Duration;
 
 use api::Error;
+use api::etcdserverpb::PutRequest;
+use bytes::Bytes;
+use host::memory::Buffer;
+use store::{Command, Op};
 
 use crate::Node;
+use crate::consensus::group_commit::Proposal;
 use crate::harness::{Member, answered, cluster, introduce, leader, put, remove, until};
 
 /// Holds a writer thread until it is dropped.
@@ -69,6 +75,34 @@ async fn former_leader_with_a_hung_log_reaches_its_successor() {
     drop(hang);
     until("it serves again", || sick.condition().serves).await;
     put(sick, "k", "v").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn leader_with_a_hung_log_bounds_the_entries_in_its_memory() {
+    let (_, members) = cluster(1, 100_000, 100_000).await;
+    let node = &members[leader(&members).await].node;
+    put(node, "k", "v").await;
+    let shared = node.shared();
+    let hang = hang_log(node);
+    let value = Bytes::from(vec![b'v'; 1 << 20]);
+    let bytes_max = Buffer::UnsyncedEntries.bytes() as u64;
+    let is_refused = Arc::new(AtomicBool::new(false));
+    while !is_refused.load(Relaxed) {
+        let before = shared.write_progress.unsynced_bytes();
+        assert!(before <= bytes_max + (2 << 20), "{before} bytes wait for the disk");
+        let request = PutRequest { key: "k".into(), value: value.clone(), ..PutRequest::default() };
+        let command = Command::new(shared.local.machine.waiters.next_id(), Op::Put(request));
+        let refused = is_refused.clone();
+        let refuse = Box::new(move || refused.store(true, Relaxed));
+        let proposal = Proposal { command, term: None, is_leaders_decision: false, refuse };
+        shared.group_commit.propose(proposal).await.expect("queued");
+        let is_appended = || shared.write_progress.unsynced_bytes() > before + value.len() as u64;
+        until("an append or a refusal", || is_appended() || is_refused.load(Relaxed)).await;
+    }
+    assert!(shared.write_progress.unsynced_bytes() > bytes_max);
+
+    drop(hang);
+    put(node, "k", "v").await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
