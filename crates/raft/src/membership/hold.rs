@@ -379,6 +379,15 @@ impl Controller {
         }
     }
 
+    /// Where the other members run now, copies aside.
+    pub(super) async fn running_addresses(
+        &self,
+        seeds: &BTreeSet<PeerAddress>,
+    ) -> Vec<PeerAddress> {
+        let peers = self.find_peers(seeds).await.peers.into_iter();
+        peers.filter(|peer| !peer.running.is_copy).map(|peer| peer.address).collect()
+    }
+
     /// Finds the other members at the seeds, at known addresses, and at the new addresses that those relay.
     async fn find_peers(&self, seeds: &BTreeSet<PeerAddress>) -> Sightings {
         let (known, mut sightings) = (self.with_members(seeds), Sightings::default());

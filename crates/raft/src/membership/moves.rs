@@ -141,7 +141,12 @@ pub(crate) async fn announce_addresses(controller: Arc<Controller>) {
             }
             continue;
         }
-        let addresses = controller.with_members(&seed_addresses(seeds).await);
+        let seeds = seed_addresses(seeds).await;
+        let mut addresses = controller.with_members(&seeds);
+        if rounds_alone > 0 {
+            // The leader may have moved too, while this member was down.
+            addresses.extend(controller.running_addresses(&seeds).await);
+        }
         let told = join_all(addresses.iter().map(|at| controller.announce_at(at, &announcement)));
         // Also handle the announcement locally: if this member is the leader, it has to commit the move.
         let (own, replies) = tokio::join!(controller.handle_announcement(&announcement), told);
