@@ -86,6 +86,10 @@ fn disk_of_a_leader_fills_after_a_scale_out() -> Script {
     script.clients.set_read_only(true);
     script.run_for(Duration::from_secs(2));
     script.begin(Fault::FullDisk(vec![0], Disks::Both));
+    // Only a write reveals a full disk. A health check's write is no client's request.
+    script.cluster.servers[1].command(|lifecycle| async move {
+        let _ = lifecycle.member().expect("it votes").node.check_commit().await;
+    });
     script.expect(4, "another member leads", |it| it.cluster.leader().is_some_and(|id| id != 0));
     script.clients.set_read_only(false);
     script.expect_writes();

@@ -396,6 +396,8 @@ fn member_from_the_other_side_of_a_fork_reports_it() -> Script {
     script.begin(Fault::ScaleOut(1));
     script.expect_voters(30, 2);
     script.end_faults();
+    // The second member would reveal the rollback before the first has grown a new history.
+    script.suffer(Fault::Kill(vec![1]), 15);
     script.expect_wait(60, "no record of this member");
     script
 }
