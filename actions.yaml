@@ -154,7 +154,8 @@ rebuild-cluster:
   description: |
     Recover from quorum loss. Without confirm, it changes nothing and shows the survivor with the
     newest log, the writes that may be lost, and the command to run. With confirm, that survivor
-    starts a new cluster, and the other units archive their data and join it.
+    starts a new cluster, and the other units archive their data and join it. A unit with writes
+    that the new cluster lacks keeps its data, and its status says how to choose.
   params:
     confirm:
       type: string

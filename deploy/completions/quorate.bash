@@ -46,6 +46,9 @@ _quorate() {
             quorate__subcmd__admin,auth)
                 cmd="quorate__subcmd__admin__subcmd__auth"
                 ;;
+            quorate__subcmd__admin,choose)
+                cmd="quorate__subcmd__admin__subcmd__choose"
+                ;;
             quorate__subcmd__admin,compact)
                 cmd="quorate__subcmd__admin__subcmd__compact"
                 ;;
@@ -66,6 +69,9 @@ _quorate() {
                 ;;
             quorate__subcmd__admin,lock)
                 cmd="quorate__subcmd__admin__subcmd__lock"
+                ;;
+            quorate__subcmd__admin,lost-keys)
+                cmd="quorate__subcmd__admin__subcmd__lost__subcmd__keys"
                 ;;
             quorate__subcmd__admin,recover)
                 cmd="quorate__subcmd__admin__subcmd__recover"
@@ -962,7 +968,7 @@ _quorate() {
             return 0
             ;;
         quorate__subcmd__admin)
-            opts="-h --socket --timeout-s --help status snapshot leave remove compact defragment usage limit disarm reset-password auth confirm-move recover lock"
+            opts="-h --socket --timeout-s --help status snapshot leave remove compact defragment usage limit disarm reset-password auth confirm-move choose lost-keys recover lock"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -991,6 +997,32 @@ _quorate() {
             fi
             case "${prev}" in
                 --changes)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --socket)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --timeout-s)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        quorate__subcmd__admin__subcmd__choose)
+            opts="-h --keep --socket --timeout-s --help"
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                --keep)
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
                     ;;
@@ -1314,6 +1346,28 @@ _quorate() {
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
                     ;;
+                --socket)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --timeout-s)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        quorate__subcmd__admin__subcmd__lost__subcmd__keys)
+            opts="-h --socket --timeout-s --help"
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
                 --socket)
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0

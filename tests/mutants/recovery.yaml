@@ -3,7 +3,7 @@
 
 - name: recovery_drops_entries_not_known_to_be_committed
   file: crates/raft/src/bootstrap/recovery/rebuild.rs
-  original: let records = log.read(next, u64::MAX, READ_BYTES_MAX)?;
+  original: let records = log.read(next, end, READ_BYTES_MAX)?;
   replacement: |-
     ORIGINAL
     let mut records = records;

@@ -7,8 +7,8 @@ use clap::error::ErrorKind;
 use clap::{Parser, Subcommand, ValueEnum};
 use http::Method;
 use json_types::requests::{
-    ChangeRequest, CompactRequest, Empty, RecoverRequest, RemoveRequest, ResetRequest, TakeRequest,
-    UsageQuery,
+    ChangeRequest, ChooseRequest, CompactRequest, Empty, RecoverRequest, RemoveRequest,
+    ResetRequest, TakeRequest, UsageQuery,
 };
 use serde::Serialize;
 use serde_json::Value;
@@ -136,6 +136,14 @@ enum AdminCommand {
     },
     /// Confirm that this member no longer runs at its old address, so that it can take part in raft from the new one.
     ConfirmMove,
+    /// Choose which of two diverged clusters goes on. The members of the other one archive their data and join it.
+    Choose {
+        /// The ID of the cluster to keep, from the message in the status.
+        #[arg(long, value_name = "cluster")]
+        keep: String,
+    },
+    /// List the keys that this member or its archive has changed, and that the other of two diverged clusters lacks.
+    LostKeys,
     /// Recover from quorum loss: compare the survivors and print a plan, or carry out a confirmed plan.
     Recover {
         /// The plan's confirmation token. Makes this member the only member of a new cluster.
@@ -267,6 +275,8 @@ fn request(verb: AdminCommand) -> (Method, String, Option<Value>) {
             post("/v1/auth", ChangeRequest { changes })
         }
         AdminCommand::ConfirmMove => post("/v1/confirm-move", Empty {}),
+        AdminCommand::Choose { keep } => post("/v1/choose", ChooseRequest { keep }),
+        AdminCommand::LostKeys => (Method::GET, "/v1/lost-keys".to_owned(), None),
         AdminCommand::Recover { confirm: None, .. } => {
             (Method::GET, "/v1/recovery".to_owned(), None)
         }
@@ -374,6 +384,8 @@ mod tests {
             ),
             ("auth", "GET", "/v1/auth", None),
             ("confirm-move", "POST", "/v1/confirm-move", Some(json!({}))),
+            ("choose --keep 1f", "POST", "/v1/choose", Some(json!({ "keep": "1f" }))),
+            ("lost-keys", "GET", "/v1/lost-keys", None),
             ("recover", "GET", "/v1/recovery", None),
             (
                 "recover --confirm 1f --bump-revision 0",

@@ -56,7 +56,7 @@ const START: [&str; 6] = ["start", "server", "serve", "run", "etcd", "quorate"];
 
 /// The commands of `quorate admin`. `lock` is listed by its old name `turn`, because etcdctl has a `lock`
 /// too.
-const ADMIN_COMMANDS: [&str; 9] = [
+const ADMIN_COMMANDS: [&str; 11] = [
     "status",
     "leave",
     "remove",
@@ -65,6 +65,8 @@ const ADMIN_COMMANDS: [&str; 9] = [
     "disarm",
     "reset-password",
     "confirm-move",
+    "choose",
+    "lost-keys",
     "turn",
 ];
 

@@ -3,6 +3,7 @@
 //! The [`Lifecycle`] exists before the member starts and after it stops. It also passes leave requests to
 //! the main loop, so that leaving continues if the client disconnects.
 
+use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::SystemTime;
@@ -78,6 +79,7 @@ pub struct Lifecycle {
     recovery: Mutex<Option<RecoveryRequest>>,
     recovery_requested: Notify,
     certificates: OnceLock<Arc<Certificates>>,
+    data_dir: OnceLock<PathBuf>,
     waits: OperatorWaits,
 }
 
@@ -96,6 +98,7 @@ impl Lifecycle {
             recovery: Mutex::new(None),
             recovery_requested: Notify::new(),
             certificates: OnceLock::new(),
+            data_dir: OnceLock::new(),
             waits: OperatorWaits::default(),
         };
         (Arc::new(lifecycle), received)
@@ -155,6 +158,16 @@ impl Lifecycle {
     pub fn stays(&self) {
         let has_served = self.has_served.load(Ordering::Relaxed);
         self.enter(if has_served { State::Member } else { State::Starting }, "");
+    }
+
+    /// The member's data directory, once it is set.
+    pub fn data_dir(&self) -> Option<&Path> {
+        self.data_dir.get().map(PathBuf::as_path)
+    }
+
+    /// Sets the data directory. Later calls have no effect.
+    pub fn set_data_dir(&self, path: &Path) {
+        self.data_dir.get_or_init(|| path.to_owned());
     }
 
     /// The TLS certificates, available once the listeners are open.

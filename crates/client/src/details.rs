@@ -95,6 +95,9 @@ pub struct Details {
     /// The number of voters that the member wants the cluster to have; 0 if unknown, and from earlier releases.
     #[prost(uint32, tag = "6")]
     pub desired_size: u32,
+    /// The cluster's identity and ancestors, as in docs/design/formats/lineage.md; empty from releases before 0.6.
+    #[prost(string, tag = "7")]
+    pub lineage_json: String,
 }
 
 /// A successful backup. It carries an age and no timestamp, so that the clocks of two machines need not agree.

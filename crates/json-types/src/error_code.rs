@@ -30,6 +30,8 @@ pub const NO_SPACE: &str = "no-space";
 pub const CORRUPT: &str = "corrupt";
 /// The member may not take part in raft from its new address.
 pub const MOVE_REFUSED: &str = "move-refused";
+/// There is no conflict between two clusters here, or the named cluster is not part of it.
+pub const NO_CONFLICT: &str = "no-conflict";
 /// The confirmation token does not match the current survivors.
 pub const PLAN_CHANGED: &str = "plan-changed";
 /// The request needs a quorum, and there is none.

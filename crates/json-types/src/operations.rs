@@ -52,6 +52,39 @@ pub struct ConfirmMoveResponse {
     pub was_held: bool,
 }
 
+/// The response of `POST /v1/choose`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ChooseResponse {
+    /// The ID of the chosen cluster, as 16 hex digits.
+    pub kept: String,
+    /// The writes that the other side gives up. They stay in its members' archives.
+    pub discarded_writes: u64,
+}
+
+/// The response of `GET /v1/lost-keys`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LostKeysResponse {
+    /// The directory that has the data.
+    pub path: String,
+    /// Both clusters have the changes up to this revision.
+    pub after_revision: i64,
+    /// In the order of the keys.
+    pub keys: Vec<LostKey>,
+    /// False if there are too many keys for one response.
+    pub is_complete: bool,
+}
+
+/// A key whose last change only one side of a conflict has.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LostKey {
+    /// The key. Bytes that are not printable ASCII are escaped.
+    pub key: String,
+    /// The revision of the change.
+    pub revision: i64,
+    /// Whether the change is a deletion.
+    pub is_deleted: bool,
+}
+
 /// The response of `POST /v1/reset-password`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ResetResponse {

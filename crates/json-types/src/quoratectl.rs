@@ -29,6 +29,9 @@ pub struct Backup {
     /// Whether restoring the backup needs a private key.
     #[serde(default)]
     pub encrypted: bool,
+    /// The identity and ancestors of the backed-up cluster. Only `backup list` of release 0.6 and later reports them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lineage: Option<lineage::Ancestry>,
     /// What the command that created or restored the backup has left out.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<String>,

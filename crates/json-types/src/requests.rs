@@ -55,6 +55,14 @@ pub struct RemoveRequest {
     pub reason: String,
 }
 
+/// The body of `POST /v1/choose`.
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ChooseRequest {
+    /// The ID of the cluster that goes on, in hex.
+    pub keep: String,
+}
+
 /// The body of `POST /v1/reset-password`.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]

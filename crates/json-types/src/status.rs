@@ -29,6 +29,8 @@ pub struct Status {
     pub cluster_id: Option<String>,
     /// The cluster's IDs before recovery from quorum loss; empty if not reported.
     pub recovered_from: Vec<String>,
+    /// The cluster's identity and ancestors; `None` before the member has joined, and from releases before 0.6.
+    pub lineage: Option<lineage::Ancestry>,
     /// Member ID as 16 hex digits; `None` before the member has joined.
     pub member_id: Option<String>,
     /// The raft leader, if known.
@@ -260,6 +262,13 @@ pub struct WaitStatus {
     pub kind: String,
     /// One line with the remedy.
     pub message: String,
+}
+
+impl WaitStatus {
+    /// Whether the member waits for an operator's choice between two clusters.
+    pub fn is_conflict(&self) -> bool {
+        self.kind == "diverged"
+    }
 }
 
 /// A certificate or CA bundle in use.

@@ -47,14 +47,14 @@ pub use bootstrap::join::{
 };
 pub use bootstrap::new_cluster::BootstrapPolicy;
 pub use bootstrap::recovery::{
-    ClusterOrigin, MemberCondition, PeerStatus, QuorumAssessment, REVISIONS_SKIPPED, RecoverError,
-    Recovered, RecoveryPlan, RecoveryVerdict, SurveyedMember, Survivor, SurvivorSummary,
-    finish_interrupted, replay_archive,
+    ClusterOrigin, LostKeys, MemberCondition, PeerStatus, QuorumAssessment, REVISIONS_SKIPPED,
+    RecoverError, Recovered, RecoveryPlan, RecoveryVerdict, SurveyedMember, Survivor,
+    SurvivorSummary, archive_lineage, finish_interrupted, lost_keys, replay_archive,
 };
 pub use bootstrap::start::{StartError, check_name};
 pub use bootstrap::start_fault::StartFault;
 pub use consensus::leadership::{LEADER_SILENCE_TIMEOUTS, Leadership};
-pub use membership::{LeaveError, MoveRefused, RemoveError};
+pub use membership::{Choice, ChoiceError, LeaveError, MoveRefused, RemoveError};
 pub use model::condition::Condition;
 pub use model::controller_config::{ControllerConfig, Platform, RemovedNames};
 pub use model::durations::{DurationCounts, DurationHistogram};
@@ -77,11 +77,11 @@ pub use model::witness::{ExternalError, Witness, WitnessReading};
 pub use node::{Node, Status};
 pub use peer::{ForkStatus, PeerStats, TransferProgress, TransferStats};
 pub use peer::{PeerListener, ReverseLookup};
-pub use state_machine::FrozenState;
 pub use state_machine::restored::{
     RestoredMember, restored_cluster_id, restored_membership, restored_position,
 };
 pub use state_machine::voting_status::VotingStatus;
+pub use state_machine::{FrozenState, SnapshotLineage};
 
 /// Method numbers from this value up are reserved for this crate; the agent uses lower ones.
 pub const RESERVED_METHODS: u8 = peer::Method::FIRST;

@@ -21,6 +21,19 @@ pub struct Restore {
     pub cluster_id: String,
     /// The new cluster's first revision.
     pub revision: u64,
+    /// `None` for a restore, and from earlier revisions of the charm.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rebuild: Option<Rebuild>,
+}
+
+/// A recovery from quorum loss. The members of the replaced cluster may have writes that the new one lacks, so they decide
+/// about their data themselves.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Rebuild {
+    /// The announcing unit.
+    pub unit: String,
+    /// ID of the replaced cluster, as 16 hex digits.
+    pub replaced_cluster_id: String,
 }
 
 impl Restore {
@@ -42,7 +55,7 @@ impl Restore {
     /// An announcement that wins over all in the peer relation. Its revision is not known yet.
     pub(crate) fn next(peer: &PeerRelation, at_s: u64, cluster_id: String) -> Self {
         let serial = Self::newest(peer).map_or(0, |last| last.serial) + 1;
-        Self { serial, at_s, cluster_id, revision: 0 }
+        Self { serial, at_s, cluster_id, revision: 0, rebuild: None }
     }
 
     /// Serializes the announcement for a databag.

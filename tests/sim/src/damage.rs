@@ -128,6 +128,11 @@ impl Damage {
         self.allow_fork("--force-new-cluster continues a log that lacks committed entries");
     }
 
+    /// For a quorum that returns while the cluster that has superseded it is down.
+    pub fn allow_overlap(&mut self) {
+        self.excuse.as_mut().expect("the members were given up").may_overlap = true;
+    }
+
     /// For servers with new peer URLs. If nothing answers at an old address, the others must confirm the move.
     pub fn moved(&mut self) {
         self.recent.has_moved = true;
@@ -302,7 +307,7 @@ impl Damage {
         trace::count(format!("excuse: {reason}"));
         trace::note(format!("{reason}: {result}"));
         let kept_revision = self.excuse.map_or(self.unforked_revision(), |it| it.kept_revision);
-        self.excuse = Some(Excuse { may_fork, kept_revision });
+        self.excuse = Some(Excuse { may_fork, may_overlap: false, kept_revision });
     }
 
     /// Without an intact copy, the cluster continues from the backup that is being restored, or may start empty.

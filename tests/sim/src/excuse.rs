@@ -13,6 +13,8 @@ use crate::state::Fork;
 pub struct Excuse {
     /// Two histories may exist under one cluster ID. Otherwise writes are lost only together with their cluster ID.
     pub may_fork: bool,
+    /// A superseded cluster may serve reads beside its successor, because no member of the successor runs.
+    pub may_overlap: bool,
     /// No write up to this revision is excused: every copy from which the cluster may continue has it.
     pub kept_revision: i64,
 }
@@ -48,7 +50,10 @@ impl Survival {
     /// revision, after the other side has passed it.
     pub fn has_lost_read(&self, cluster: u64, revision: i64) -> bool {
         let last = self.last_revision(cluster);
-        revision > last || revision == last && self.forks.contains_key(&cluster)
+        let is_superseded = self.surviving.as_ref().is_some_and(|(id, _)| *id != cluster);
+        let has_lingered =
+            self.forks.contains_key(&cluster) || self.excuse.may_overlap && is_superseded;
+        revision > last || revision == last && has_lingered
     }
 }
 

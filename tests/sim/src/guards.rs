@@ -30,6 +30,7 @@ pub const ALL: &[Guard] = &[
     guard("--force-new-cluster is refused beside a quorum", "--force-new-cluster would create a second cluster"),
     guard("a recovered member does not start beside the old quorum", "of the original cluster are running again"),
     guard("a superseded cluster stops", "the cluster was recovered without this member"),
+    guard("the writes of a superseded cluster await a choice", "histories have diverged"),
     guard("--restore-file overwrites no member", "has the data of a member; restore on an empty volume"),
     guard("--restore-file replaces no running cluster", "serves other data at"),
     guard("snapshot restore overwrites no member", "belongs to a member already; choose an empty"),

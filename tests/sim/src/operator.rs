@@ -33,6 +33,16 @@ pub fn move_leader(leader: &Server, to: &Server) {
     });
 }
 
+/// `quorate admin choose`. Without `cluster`, it keeps the server's own.
+pub fn choose_cluster(server: &Server, cluster: Option<u64>) {
+    server.command(move |lifecycle| async move {
+        if let Some(member) = lifecycle.member() {
+            let cluster = cluster.unwrap_or(member.node.cluster_id());
+            report("choose", member.node.choose_cluster(cluster).await);
+        }
+    });
+}
+
 /// Asks `at` to remove the member of `whom`, as `quorate admin remove` or as `etcdctl member remove` does.
 pub fn remove(at: &Server, whom: &Server) {
     let Some(id) = whom.with_member(|member| member.node.member_id()) else { return };

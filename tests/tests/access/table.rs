@@ -147,6 +147,8 @@ pub const PAGES: &[(&str, &str, Rule, Scope)] = &[
     ("POST", "/v1/reset-password", AdminSocket, Scope::Clients),
     ("GET POST", "/v1/auth", AdminSocket, Scope::Clients),
     ("POST", "/v1/confirm-move", AdminSocket, Scope::Clients),
+    ("POST", "/v1/choose", AdminSocket, Scope::Clients),
+    ("GET", "/v1/lost-keys", AdminSocket, Scope::Clients),
     ("GET POST", "/v1/recovery", AdminSocket, Scope::Clients),
     ("POST", "/v1/usage", AdminSocket, Scope::Clients),
     ("GET POST", "/v1/limits", AdminSocket, Scope::Clients),

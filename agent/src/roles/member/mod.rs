@@ -130,6 +130,7 @@ pub fn live(
     supervisor: Option<Arc<dyn Supervisor>>,
 ) -> (Arc<Lifecycle>, LocalBoxFuture<'static, anyhow::Result<()>>) {
     let (lifecycle, leave_requests) = Lifecycle::new(&config.name);
+    lifecycle.set_data_dir(&config.data_dir);
     (
         lifecycle.clone(),
         Box::pin(run_with_admin_socket(config, lifecycle, leave_requests, supervisor)),

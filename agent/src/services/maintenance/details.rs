@@ -63,6 +63,8 @@ fn details(member: &Member, access: &Access) -> Details {
         last_backup: member.backup_report(),
         is_migrating: member.is_migrating(),
         parents: member.node.parents(),
+        lineage_json: serde_json::to_string(&member.node.ancestry())
+            .expect("numbers and text are JSON"),
         token_sha256: token_sha256.unwrap_or_default(),
         version: env!("CARGO_PKG_VERSION").to_owned(),
         desired_size: member.size().map_or(0, |size| size.desired.try_into().unwrap_or(u32::MAX)),

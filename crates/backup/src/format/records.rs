@@ -7,6 +7,9 @@ use serde::{Deserialize, Serialize};
 use storage::ExportedRow;
 use store::{MemberId, Record, RecordView, Revision, RowKind};
 
+/// Quorate's key in the bucket `meta`. etcd ignores it.
+pub(crate) const LINEAGE_KEY: &[u8] = b"quorateLineage";
+
 /// Main revision, `_`, sub revision. Both numbers are eight bytes, big endian.
 pub(crate) const REVISION_BYTES: usize = 8 + 1 + 8;
 

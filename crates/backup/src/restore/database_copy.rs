@@ -4,7 +4,7 @@
 use std::fs::{self, File};
 use std::path::Path;
 
-use raft::FrozenState;
+use raft::{FrozenState, SnapshotLineage};
 use storage::{ArchivedMember, Backend, BackendOptions};
 
 use crate::format::read::{BackupFile, ReadError};
@@ -14,7 +14,7 @@ use crate::restore::error::RestoreError;
 /// Converts the database `file` to a backup inside the empty directory `scratch`. Equal databases give equal
 /// backups, so all members that are restored from one copy get the same cluster ID.
 pub(crate) fn to_backup(file: &Path, scratch: &Path) -> Result<BackupFile, RestoreError> {
-    convert(&Backend::open_copy(file, scratch)?, file, scratch)
+    convert(&Backend::open_copy(file, scratch)?, file, scratch, None)
 }
 
 /// Converts an archived member, with the writes that are only in its raft log, to a backup inside `scratch`.
@@ -25,28 +25,41 @@ pub(crate) fn archive_to_backup(
     let copy = scratch.join("replayed");
     fs::create_dir(&copy).map_err(|error| ReadError::io("making", &copy, error))?;
     raft::replay_archive(archive, &copy).map_err(|error| RestoreError::Archive(Box::new(error)))?;
-    directory_to_backup(&copy, scratch)
+    let lineage =
+        raft::archive_lineage(archive).map_err(|error| RestoreError::Archive(Box::new(error)))?;
+    directory_to_backup(&copy, scratch, lineage)
 }
 
 /// Converts the database in `directory` to a backup inside `scratch`.
 pub(crate) fn directory_to_backup(
     directory: &Path,
     scratch: &Path,
+    lineage: Option<SnapshotLineage>,
 ) -> Result<BackupFile, RestoreError> {
-    convert(&Backend::open(BackendOptions::new(directory))?, directory, scratch)
+    convert(&Backend::open(BackendOptions::new(directory))?, directory, scratch, lineage)
 }
 
-fn convert(backend: &Backend, file: &Path, scratch: &Path) -> Result<BackupFile, RestoreError> {
+fn convert(
+    backend: &Backend,
+    file: &Path,
+    scratch: &Path,
+    lineage: Option<SnapshotLineage>,
+) -> Result<BackupFile, RestoreError> {
     let path = scratch.join("backup");
     // Closing must not wait for free space on a full disk.
     backend.drain();
-    let written = write_backup(backend, file, &path);
+    let written = write_backup(backend, file, &path, lineage);
     backend.close();
     written?;
     Ok(BackupFile::open(&path)?)
 }
 
-fn write_backup(backend: &Backend, file: &Path, path: &Path) -> Result<(), RestoreError> {
+fn write_backup(
+    backend: &Backend,
+    file: &Path,
+    path: &Path,
+    lineage: Option<SnapshotLineage>,
+) -> Result<(), RestoreError> {
     let rows = backend.export(None)?;
     if rows.position().is_none() {
         let what =
@@ -55,6 +68,6 @@ fn write_backup(backend: &Backend, file: &Path, path: &Path) -> Result<(), Resto
     }
     let sink = File::create_new(path).map_err(|error| ReadError::io("making", path, error))?;
     // A restore replaces the membership.
-    write(&FrozenState { rows, members: Vec::new(), removed: Vec::new() }, sink)?;
+    write(&FrozenState { rows, members: Vec::new(), removed: Vec::new(), lineage }, sink)?;
     Ok(())
 }

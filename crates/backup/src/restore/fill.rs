@@ -22,8 +22,8 @@ const BATCHES_MAX: usize = 4;
 pub(crate) struct InitialState<'a> {
     /// The raft log entry with which the database ends.
     pub position: LogPosition,
-    /// The membership, as the raft layer stores it.
-    pub membership: Bytes,
+    /// The membership as the raft layer stores it, given the last revision of the backup.
+    pub membership: &'a dyn Fn(i64) -> Bytes,
     /// The members' names and client URLs.
     pub members: &'a [MemberAttributes],
     /// Amount to add to the backup's revision. All earlier revisions are then marked as compacted.
@@ -72,6 +72,7 @@ pub(crate) fn fill(
     if let Some(point) = source.point.filter(|point| point.revision != current) {
         return Err(RestoreError::RevisionNotFound { wanted: point.revision, found: current });
     }
+    let membership = (initial_state.membership)(current);
     if let Some(bump) = initial_state.bump {
         let bumped = i64::try_from(bump).ok().and_then(|bump| current.checked_add(bump));
         current = bumped.ok_or(RestoreError::Bump { bump, revision: current })?;
@@ -79,7 +80,7 @@ pub(crate) fn fill(
     }
     database.finish(&DatabaseMetadata {
         position: initial_state.position,
-        membership: initial_state.membership.clone(),
+        membership,
         compacted,
         current,
     })?;

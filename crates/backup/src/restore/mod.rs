@@ -17,6 +17,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use json_types::quoratectl::EtcdLogEnd;
+use lineage::{End, Mark, Record, change_count};
 use linux::files::is_system_entry;
 use raft::{RestoredMember, restored_cluster_id, restored_membership, restored_position};
 use storage::{ArchivedMember, Backend, StagedDir};
@@ -192,6 +193,14 @@ impl Restore {
     }
 
     fn write(&self, mut plan: Plan<'_>, staged: StagedDir) -> Result<Restored, RestoreError> {
+        let (v2_index, auth_revision) = (plan.source.v2.tree.index().0, plan.source.auth.revision);
+        let source = plan.source.file.lineage()?;
+        let record = |revision| {
+            let Some(source) = &source else { return Record::default() };
+            let change = change_count(revision, v2_index, auth_revision);
+            let end = Mark { revision, change, position: None };
+            source.record.descendant(source.cluster_id.0, End { last: end, committed: end })
+        };
         plan.warnings.extend(plan.source.v2.finish(self.bump_revision));
         let members = &self.initial_members.members;
         // A single member has no peer that could confirm its incarnation, so record the incarnation now.
@@ -201,6 +210,7 @@ impl Restore {
             peer_urls: member.peer_urls.clone(),
             incarnation,
         });
+        let restored = Vec::from_iter(restored);
         let names = members.iter().map(|member| MemberAttributes {
             member: member.id,
             name: member.name.clone(),
@@ -208,7 +218,9 @@ impl Restore {
         });
         let initial_state = InitialState {
             position: restored_position(),
-            membership: restored_membership(&restored.collect::<Vec<_>>(), restored_position()),
+            membership: &|revision| {
+                restored_membership(&restored, restored_position(), record(revision))
+            },
             members: &names.collect::<Vec<_>>(),
             bump: self.bump_revision,
             has_alarms: false,

@@ -89,9 +89,7 @@ impl Plan<'_> {
             return fill(&self.source, &directory, initial_state);
         };
         // etcd applied the pending entries with its alarms active, and at its own revisions.
-        let membership = initial_state.membership.clone();
-        let as_in_etcd =
-            InitialState { membership, bump: None, has_alarms: true, ..*initial_state };
+        let as_in_etcd = InitialState { bump: None, has_alarms: true, ..*initial_state };
         let replay = |directory: &Path| {
             let rows = fill(&self.source, directory, &as_in_etcd)?.rows;
             let replayed =
@@ -106,7 +104,7 @@ impl Plan<'_> {
         }
         let scratch = staged.make_scratch_directory()?;
         replay(&scratch.join("replayed"))?;
-        let file = database_copy::directory_to_backup(&scratch.join("replayed"), &scratch)?;
+        let file = database_copy::directory_to_backup(&scratch.join("replayed"), &scratch, None)?;
         fill(&Source::open(&file, None)?, &directory, initial_state)
     }
 }

@@ -12,7 +12,8 @@
 //! - [`mod@probe`]: querying the seeds and sending the join request.
 //! - [`mod@facts`]: gathering the inputs of the decision.
 //! - [`mod@execute`]: carrying a decision out.
-//! - [`mod@requesting`], [`mod@witnessed`], [`mod@recovering`], [`mod@restoring`], [`mod@superseded`]: the longer
+//! - [`mod@requesting`], [`mod@witnessed`], [`mod@recovering`], [`mod@restoring`], [`mod@superseded`],
+//!   [`mod@diverged`]: the longer
 //!   actions; [`mod@quarantine`]: the end of a restore or recovery, on the running member.
 //! - [`mod@space`]: whether the data fit on the disk; [`mod@long_wait`]: reporting a join that is stuck.
 //! - [`mod@monitor`], [`mod@loss`]: conditions that make a running member stop and join again.
@@ -21,6 +22,7 @@ mod boot;
 mod debounce;
 mod decide;
 mod directory;
+mod diverged;
 mod error;
 mod execute;
 mod facts;
@@ -64,6 +66,7 @@ use crate::bootstrap::config::Config;
 use crate::bootstrap::new_cluster::InitialClusterBootstrap;
 use crate::bootstrap::recovery;
 use crate::bootstrap::start::{StartError, peers};
+use crate::model::conflict::CONFLICT_WAIT;
 use crate::model::hooks::SeedSource;
 use crate::model::waits::Advice;
 use crate::peer::{Dialer, DiscoveryServer};
@@ -73,6 +76,9 @@ const PAUSE_MAX: Duration = Duration::from_secs(10);
 
 /// The shortest pause a leader may ask for.
 const PAUSE_MIN: Duration = Duration::from_millis(100);
+
+/// The pause of a member that waits for an operator's choice between two clusters.
+const DIVERGED_PAUSE: Duration = Duration::from_secs(2);
 
 /// The pause between two attempts to lock the data directory.
 const LOCK_PAUSE: Duration = Duration::from_millis(100);
@@ -206,6 +212,8 @@ enum RoundOutcome {
         reason: String,
         hint: Option<Duration>,
     },
+    /// The member has writes that the newer cluster lacks. Holds the message for the operator.
+    Diverged(String),
     /// The leader defers the join request.
     Deferred {
         reason: String,
@@ -253,9 +261,17 @@ impl JoinProcedure<'_> {
             self.debounce.next_round();
             let outcome = self.round(&mut new_cluster).await?;
             long_wait.advice = self.advice;
+            let conflict = match &outcome {
+                RoundOutcome::Diverged(message) => Some(message.clone()),
+                _ => None,
+            };
+            let waits = &self.config.controller_config.waits;
+            waits.set_advised(CONFLICT_WAIT, Advice::ChooseCluster, conflict);
             match &outcome {
                 RoundOutcome::Done | RoundOutcome::AtOnce => {}
-                RoundOutcome::Idle | RoundOutcome::Standby { .. } => long_wait.end(),
+                RoundOutcome::Idle | RoundOutcome::Standby { .. } | RoundOutcome::Diverged(_) => {
+                    long_wait.end()
+                }
                 RoundOutcome::Deferred { reason, .. } => long_wait.note(reason, DEFERRED_FOR),
                 RoundOutcome::After { reason, .. } => long_wait.note(reason, STUCK_AFTER),
             }
@@ -272,6 +288,7 @@ impl JoinProcedure<'_> {
                 RoundOutcome::Deferred { reason, pause }
                 | RoundOutcome::Standby { reason, pause } => (reason, Some(pause)),
                 RoundOutcome::After { reason, hint } => (reason, hint),
+                RoundOutcome::Diverged(reason) => (reason, Some(DIVERGED_PAUSE)),
             };
             self.wait(reason);
             tokio::time::sleep(about(hint.unwrap_or(pause).clamp(PAUSE_MIN, PAUSE_MAX))).await;

@@ -85,6 +85,9 @@ impl Shared {
         payload: Bytes,
     ) -> Result<Bytes, Error> {
         match method {
+            KNOWS_COMMAND if payload == command_support::LINEAGE_QUERY => {
+                return Ok(self.confirm_lineage());
+            }
             KNOWS_COMMAND => return Ok(command_support::answer(&self.local.releases, &payload)),
             CAN_LEAD => return Ok(self.can_lead().to_bytes()),
             CHECK_DISKS => return Ok(self.check_before_removal().await.to_bytes()),

@@ -9,6 +9,7 @@
 //! never started is skipped: it is no different from a member that is added after the command.
 
 mod limits;
+mod lineage;
 
 use std::time::Duration;
 
@@ -19,6 +20,7 @@ use store::v2::Index;
 use store::{Command, CommandKind, Op};
 use tokio::time::timeout;
 
+pub(crate) use self::lineage::{LINEAGE_QUERY, LineageSupport};
 use crate::consensus::Shared;
 use crate::peer::releases::{PeerReleases, Release};
 use crate::peer::{KNOWS_COMMAND, LinkError};

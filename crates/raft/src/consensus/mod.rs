@@ -31,4 +31,5 @@ mod snapshot_shortage;
 mod successor;
 pub(crate) mod suspension;
 
+pub(crate) use command_support::LineageSupport;
 pub(crate) use shared::Shared;

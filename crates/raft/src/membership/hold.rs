@@ -521,8 +521,8 @@ fn classify(
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::model::lineage::Lineage;
     use crate::peer::DiscoveredMember;
-    use crate::state_machine::Lineage;
 
     #[tokio::test(start_paused = true)]
     async fn another_spelling_is_no_move_and_another_address_is_one_at_once() {
@@ -557,8 +557,14 @@ mod tests {
                 is_pinned: true,
             });
             let (members, lineage) = (members.to_vec(), Lineage::default());
-            let found =
-                Discovered { cluster: 7, members, removed: vec![], responder: None, lineage };
+            let found = Discovered {
+                cluster: 7,
+                members,
+                removed: vec![],
+                responder: None,
+                lineage,
+                history: None,
+            };
             classify(Ok((found, None)), &address, 7, 1, Some(9))
         };
         assert_eq!(with_second_at("http://127.0.0.1:2"), OldAddress::Occupied);

@@ -38,6 +38,7 @@ mod report;
 mod stability_timer;
 mod state;
 mod step;
+mod succession;
 pub(crate) mod tasks;
 mod voting;
 #[cfg(test)]
@@ -54,3 +55,5 @@ pub(crate) use removal_check::{ask_seeds_for_successor, ask_seeds_when_forgotten
 pub(crate) use report::VoterReport;
 pub(crate) use stability_timer::StabilityTimer;
 pub(crate) use state::Controller;
+pub use succession::{Choice, ChoiceError};
+pub(crate) use succession::{choose_cluster, tend_lineage};

@@ -11,8 +11,9 @@ use crate::consensus::Shared;
 use crate::consensus::guard::stop_for_reported_removal;
 use crate::model::hooks::SeedSource;
 use crate::model::url::PeerAddress;
-use crate::peer::{BootstrapStatus, Discovered, InitialMemberIdentity, discover_as, successor_at};
-use storage::KnownCluster;
+use crate::peer::{
+    BootstrapStatus, Discovered, InitialMemberIdentity, OtherCluster, discover_as, other_cluster_at,
+};
 
 /// Pause between two rounds of queries to the seeds.
 const ASK_PAUSE: Duration = Duration::from_secs(2);
@@ -37,12 +38,10 @@ pub(crate) async fn ask_seeds_when_forgotten(shared: Arc<Shared>, seeds: SeedSou
         });
         let answers: Vec<_> = join_all(asked).await.into_iter().flatten().collect();
         let cluster = shared.local.cluster;
-        if let Some((at, found)) =
-            answers.iter().find(|(_, found)| found.lineage.is_recovered_from(cluster))
-        {
-            let successor_cluster =
-                KnownCluster { cluster: found.cluster, peer_urls: vec![at.to_string()] };
-            return shared.local.record_successor(successor_cluster);
+        for (at, found) in answers.iter().filter(|(_, found)| found.cluster != cluster) {
+            let other =
+                OtherCluster { cluster: found.cluster, history: Some(Box::new(found.history())) };
+            shared.local.meet_at_seed(&other, at);
         }
         let is_rejected = answers.iter().any(|(_, found)| knows_another_disk(found, cluster))
             && unconfirmed_identity(&shared).is_some();
@@ -79,9 +78,9 @@ pub(crate) async fn ask_seeds_for_successor(shared: Arc<Shared>, seeds: SeedSour
             let addresses = urls.iter().filter_map(|url| PeerAddress::parse(url)).take(SEEDS_MAX);
             // Each response takes effect at once: an election must not overtake it while another seed times out.
             let requests = addresses.map(|address| async move {
-                if let Some(cluster) = successor_at(&local.dialer, &address, local.cluster).await {
-                    let peer_urls = vec![address.to_string()];
-                    local.record_successor(KnownCluster { cluster, peer_urls });
+                if let Some(other) = other_cluster_at(&local.dialer, &address, local.cluster).await
+                {
+                    local.meet_at_seed(&other, &address);
                 }
             });
             join_all(requests).await;

@@ -69,6 +69,26 @@ macro_rules! wire_struct {
 }
 pub(crate) use wire_struct;
 
+/// Implements [`Wire`] as a string of JSON, for a type to which later releases may add fields.
+macro_rules! wire_json {
+    ($name:ident) => {
+        impl $crate::model::codec::Wire for $name {
+            fn put(&self, buffer: &mut ::bytes::BytesMut) {
+                let text = ::serde_json::to_string(self).expect("numbers and text are JSON");
+                $crate::model::codec::Wire::put(&text, buffer);
+            }
+            fn parse(
+                bytes: &mut ::bytes::Bytes,
+            ) -> ::std::result::Result<Self, $crate::model::codec::DecodeError> {
+                let text = <String as $crate::model::codec::Wire>::parse(bytes)?;
+                ::serde_json::from_str(&text)
+                    .map_err(|_| $crate::model::codec::DecodeError::Undefined(stringify!($name)))
+            }
+        }
+    };
+}
+pub(crate) use wire_json;
+
 impl Wire for u8 {
     fn put(&self, buffer: &mut BytesMut) {
         buffer.put_u8(*self);

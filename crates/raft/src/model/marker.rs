@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use lineage::Ancestry;
+pub(crate) use lineage::HexId;
 use serde::{Deserialize, Serialize};
 
 use crate::model::types::Peer;
@@ -14,25 +16,6 @@ const SUPERSEDED_MAX: usize = 64;
 
 /// How long a witness may take to answer.
 pub(crate) const WITNESS_TIMEOUT: Duration = Duration::from_secs(5);
-
-/// An id, in JSON as hexadecimal text: many readers round large numbers.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(try_from = "String", into = "String")]
-pub(crate) struct HexId(pub(crate) u64);
-
-impl TryFrom<String> for HexId {
-    type Error = std::num::ParseIntError;
-
-    fn try_from(text: String) -> Result<Self, Self::Error> {
-        u64::from_str_radix(&text, 16).map(Self)
-    }
-}
-
-impl From<HexId> for String {
-    fn from(id: HexId) -> Self {
-        format!("{:x}", id.0)
-    }
-}
 
 /// A process's name and peer URLs, which identify it regardless of what its disk contains.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -81,6 +64,9 @@ pub(crate) struct Marker {
     /// The cluster was begun from old data, and has not served clients yet.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_quarantined: bool,
+    /// Written by a leader of release 0.6 or later.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) lineage: Option<Ancestry>,
 }
 
 impl Marker {

@@ -2,12 +2,14 @@
 
 pub(crate) mod codec;
 pub(crate) mod condition;
+pub(crate) mod conflict;
 pub(crate) mod controller_config;
 pub(crate) mod durations;
 pub(crate) mod fail_point;
 pub(crate) mod hooks;
 pub(crate) mod ids;
 pub(crate) mod join_request;
+pub(crate) mod lineage;
 pub(crate) mod marker;
 pub(crate) mod member_info;
 pub(crate) mod milestone;

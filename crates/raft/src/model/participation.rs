@@ -30,6 +30,8 @@ pub enum Restriction {
     ClusterCorrupt,
     /// A leader with a quorum contradicts the member's history.
     Forked,
+    /// The cluster has given way to the older one that it had replaced.
+    Conceded,
     /// The disk has no space for the raft log or the database to grow.
     DiskFull,
     /// The disk of the raft log or of the database completes no writes.
@@ -84,7 +86,7 @@ pub(crate) enum Verdict {
 
 impl Restriction {
     /// Every restriction, in the order of the declaration.
-    pub const ALL: [Self; 13] = [
+    pub const ALL: [Self; 14] = [
         Self::Held,
         Self::CutOff,
         Self::Removed,
@@ -93,6 +95,7 @@ impl Restriction {
         Self::Corrupt,
         Self::ClusterCorrupt,
         Self::Forked,
+        Self::Conceded,
         Self::DiskFull,
         Self::DiskStalled,
         Self::Lagging,
@@ -133,8 +136,9 @@ impl Restriction {
                 Connect | Vote | Replicate | Heartbeat | Lead | Propose | ReadIndex | CallMembers
                 | AcceptClients => Allowed,
             },
-            // Raft must go on, so that the alarm can be cleared, or the fenced side of a fork can regain a quorum.
-            Self::ClusterCorrupt | Self::Forked => match action {
+            // Raft must go on, so that the alarm can be cleared, the fenced side of a fork can regain a quorum, or an
+            // operator can choose again.
+            Self::ClusterCorrupt | Self::Forked | Self::Conceded => match action {
                 ServeKeys => Denied,
                 Connect | Vote | Campaign | Replicate | Heartbeat | Lead | KeepLeadership | Propose | ReadIndex
                 | CallMembers | SendSnapshot | AcceptClients => Allowed,

@@ -23,6 +23,8 @@ pub enum Advice {
     RemoveMember,
     /// Choose the side of a forked history that continues.
     ResolveFork,
+    /// Run `quorate admin choose` on a member of the newer of two clusters.
+    ChooseCluster,
     /// Restart this member, if the other members are permanently lost.
     Restart,
     /// Recover from a survivor, if the other members are permanently lost.

@@ -35,6 +35,7 @@ fn describe(shared: &Shared, mut question: Bytes) -> Discovered {
         members: listed.collect(),
         removed: shared.tombstones().iter().map(|gone| gone.id.0).collect(),
         responder: Some(Responder { member: shared.local.member, bootstrap_status }),
+        history: Some(Box::new(shared.local.history())),
         lineage: shared.local.machine.membership.read().lineage.clone(),
     }
 }

@@ -37,7 +37,7 @@ use crate::membership::Controller;
 use crate::membership::tasks;
 use crate::membership::{
     MoveHold, announce_addresses, ask_seeds_for_successor, ask_seeds_when_forgotten,
-    run_leader_loop, watch_first_sync,
+    run_leader_loop, tend_lineage, watch_first_sync,
 };
 use crate::model::condition::judge::Judge;
 use crate::model::condition::thresholds::Thresholds;
@@ -72,7 +72,7 @@ impl Node {
         let opened = OpenedStorage::open(&config, hooks.clone()).await?;
         let snapshot_trigger = opened.snapshot_trigger.clone();
         let machine = opened.machine.clone();
-        let local = Arc::new(LocalMember::new(
+        let mut local = LocalMember::new(
             opened.cluster,
             opened.member.0,
             opened.incarnation,
@@ -80,7 +80,10 @@ impl Node {
             opened.data_dir.clone(),
             hooks,
             config.dialer(),
-        ));
+        );
+        local.has_witness = config.boot().is_some_and(|boot| boot.witness.is_some());
+        let local = Arc::new(local);
+        local.restrict(Restriction::Conceded, local.history().concession.is_some());
         // Before raft can open a connection.
         local.restrict(Restriction::Held, true);
         local.restrict(Restriction::NotCaughtUp, true);
@@ -278,6 +281,7 @@ fn spawn_tasks(
     tasks.spawn_boxed(tasks::ask_when_forgotten(shared.clone()));
     tasks.spawn_boxed(monitor_peers(shared.clone()));
     tasks.spawn_boxed(track_forks(shared.clone()));
+    tasks.spawn_boxed(tend_lineage(shared.clone()));
     tasks.spawn_boxed(read_skipped_values(shared.local.machine.clone()));
     let committer = shared.clone();
     tasks.spawn_boxed(commit_when_asked(shared.service.checks.clone(), move |limit| {

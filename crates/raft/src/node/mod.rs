@@ -34,6 +34,7 @@ use crate::bootstrap::recovery::{ClusterOrigin, RecoverError, Recovered, Recover
 use crate::consensus::leadership::Leadership;
 use crate::consensus::read_index::ReadIndex;
 use crate::consensus::{Shared, propagation};
+use crate::membership::{Choice, ChoiceError, choose_cluster};
 use crate::membership::{Controller, LeaveError, MoveRefused, RemovalRequest, RemoveError};
 use crate::model::codec::Wire;
 use crate::model::member_info::MemberInfo;
@@ -287,6 +288,20 @@ impl Node {
         self.controller.confirm_move().await
     }
 
+    /// Decides which of two diverged clusters goes on: this member's, or an older one that has reported writes to it.
+    /// The members of the other side archive their data and join.
+    ///
+    /// # Errors
+    /// If this member knows of no such conflict, or the cluster has no quorum.
+    pub async fn choose_cluster(&self, cluster: u64) -> Result<Choice, ChoiceError> {
+        choose_cluster(&self.shared, cluster).await
+    }
+
+    /// The cluster's identity and ancestors.
+    pub fn ancestry(&self) -> lineage::Ancestry {
+        self.shared.local.machine.membership.read().lineage.record.ancestry(self.cluster_id())
+    }
+
     /// Peer URLs that members have announced, this one too, and that the membership does not have yet.
     pub fn announced_peer_urls(&self) -> Vec<String> {
         self.shared.local.hinted()
@@ -450,7 +465,7 @@ impl Node {
     /// # Errors
     /// When the database cannot be synced or read.
     pub fn freeze(&self) -> io::Result<FrozenState> {
-        self.shared.local.machine.freeze()
+        self.shared.local.machine.freeze(self.cluster_id())
     }
 
     /// Leaves the cluster gracefully: transfers leadership, completes in-flight commands, asks the leader to remove

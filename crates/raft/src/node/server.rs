@@ -27,7 +27,6 @@ use crate::model::participation::Action;
 use crate::model::types::TypeConfig;
 use crate::node::discovery;
 use crate::peer::PeerListener;
-use crate::peer::Stream;
 use crate::peer::connection::written;
 use crate::peer::frame::{self, Frame, Kind, PREFACE};
 use crate::peer::listener::{Caller, ConnectionChecks, first_frame};
@@ -38,6 +37,7 @@ use crate::peer::recall::ProposalCounter;
 use crate::peer::socket::{ReadHalf, WriteHalf, split};
 use crate::peer::traffic::Traffic;
 use crate::peer::web;
+use crate::peer::{Rival, Stream};
 
 /// Maximum connections that have not completed their handshake, including TLS.
 const OPENINGS_MAX: usize = 1024;
@@ -186,7 +186,7 @@ async fn open(shared: &Shared, stream: &mut Stream) -> io::Result<ConnectionPurp
             let hello = accept_handshake(shared, stream, payload).await?;
             Ok(ConnectionPurpose::CalledBack(hello, frame.number))
         }
-        Kind::Discover | Kind::JoinRequest | Kind::Announce => {
+        Kind::Discover | Kind::JoinRequest | Kind::Announce | Kind::Rival => {
             Ok(ConnectionPurpose::OneShotRequest(Frame { payload, ..frame }))
         }
         _ => Err(io::Error::new(io::ErrorKind::InvalidData, "the first frame is not a handshake")),
@@ -209,6 +209,13 @@ async fn answer_discovery(
         Kind::Announce => {
             let announced = AddressAnnouncement::parse(&mut payload).map_err(io::Error::other)?;
             controller.handle_announcement(&announced).await.to_bytes()
+        }
+        Kind::Rival => {
+            controller
+                .shared
+                .local
+                .hear_rival(Rival::parse(&mut payload).map_err(io::Error::other)?);
+            Bytes::new()
         }
         _ => discovery::answer(&controller.shared, payload),
     };

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
 use futures::future::join_all;
+use lineage::{History, Mark};
 use storage::Incarnation;
 use store::MemberId;
 use thiserror::Error;
@@ -15,8 +16,8 @@ use super::frame::{self, Frame, Kind, PREFACE};
 use super::message::HandshakeRejection;
 use super::presence::{Presence, TAG};
 use crate::model::codec::{DecodeError, Wire, wire_struct};
+use crate::model::lineage::Lineage;
 use crate::model::url::PeerAddress;
-use crate::state_machine::Lineage;
 
 /// How long one peer may take to answer.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
@@ -37,6 +38,29 @@ pub struct Discovered {
     pub responder: Option<Responder>,
     /// The clusters that this one was recovered from.
     pub lineage: Lineage,
+    /// Sent by a running member of release 0.6 or later.
+    pub history: Option<Box<History>>,
+}
+
+/// Follows the cluster ID in a discovery request whose sender decides by [`History::meet`].
+pub(super) const COMPARES_HISTORIES: &[u8] = &[1];
+
+/// A cluster that may have replaced the caller's.
+pub(crate) struct OtherCluster {
+    pub(crate) cluster: u64,
+    /// `None` if a release before 0.6 has declared that it is the successor.
+    pub(crate) history: Option<Box<History>>,
+}
+
+impl OtherCluster {
+    pub(super) fn of_rejection(rejection: HandshakeRejection) -> Option<Self> {
+        Some(Self { cluster: rejection.successor_cluster?, history: rejection.history })
+    }
+
+    /// Whether it declares itself the successor of `cluster`.
+    pub(crate) fn replaces(&self, cluster: u64) -> bool {
+        self.history.as_ref().is_none_or(|history| history.replaces(cluster))
+    }
 }
 
 /// How an initial member with an empty data directory identifies itself in a discovery request.
@@ -146,7 +170,12 @@ impl Wire for Discovered {
         self.removed.put(buffer);
         if let Some(responder) = &self.responder {
             responder.put(buffer);
-            self.lineage.put(buffer);
+            if let Some(history) = &self.history {
+                self.lineage.put_whole(buffer);
+                history.put(buffer);
+            } else {
+                self.lineage.put(buffer);
+            }
         }
     }
     fn parse(bytes: &mut Bytes) -> Result<Self, DecodeError> {
@@ -156,11 +185,23 @@ impl Wire for Discovered {
             removed: Vec::parse(bytes)?,
             responder: if bytes.is_empty() { None } else { Some(Responder::parse(bytes)?) },
             lineage: Lineage::parse(bytes)?,
+            history: if bytes.is_empty() { None } else { Some(Box::new(History::parse(bytes)?)) },
         })
     }
 }
 
 impl Discovered {
+    /// The history of the responding cluster, as far as its release reports one.
+    pub(crate) fn history(&self) -> History {
+        let recorded = || self.lineage.record.history(self.cluster, Mark::default());
+        self.history.as_deref().cloned().unwrap_or_else(recorded)
+    }
+
+    /// Whether the responding cluster has replaced `cluster`, judging by that ID alone.
+    pub(crate) fn replaces(&self, cluster: u64) -> bool {
+        self.history().replaces(cluster)
+    }
+
     /// Whether the responding cluster awaits the first start of this initial member. Release 0.1 reports only
     /// which members have a known incarnation.
     pub(crate) fn expects(&self, initial_member: MemberId) -> bool {
@@ -271,22 +312,24 @@ pub(crate) fn is_refusal(error: &io::Error) -> bool {
     error.kind() == io::ErrorKind::PermissionDenied && error.raw_os_error().is_none()
 }
 
-/// The ID of the cluster at `address`, if it responds and supersedes `cluster`. A caller with a revoked certificate is
-/// told that too.
-pub(crate) async fn successor_at(
+/// The cluster at `address`, if it responds and is not `cluster`. A caller with a revoked certificate is told that too.
+pub(crate) async fn other_cluster_at(
     dialer: &Dialer,
     address: &PeerAddress,
     cluster: u64,
-) -> Option<u64> {
-    let asking = exchange(dialer, address, Kind::Discover, cluster.to_bytes());
+) -> Option<OtherCluster> {
+    let question = [&cluster.to_bytes()[..], COMPARES_HISTORIES].concat();
+    let asking = exchange(dialer, address, Kind::Discover, question.into());
     let mut response = tokio::time::timeout(ANSWER_TIMEOUT, asking).await.ok()?.ok()?;
     match response.kind {
         Kind::Reply => {
             let found = Discovered::parse(&mut response.payload).ok()?;
-            let supersedes = found.cluster != cluster && found.lineage.is_recovered_from(cluster);
-            supersedes.then_some(found.cluster)
+            let history = Some(Box::new(found.history()));
+            (found.cluster != cluster).then_some(OtherCluster { cluster: found.cluster, history })
         }
-        Kind::Refused => HandshakeRejection::parse(&mut response.payload).ok()?.successor_cluster,
+        Kind::Refused => {
+            OtherCluster::of_rejection(HandshakeRejection::parse(&mut response.payload).ok()?)
+        }
         _ => None,
     }
 }

@@ -22,8 +22,8 @@ use super::listener::{Caller, ConnectionChecks, first_frame};
 use super::message::Hello;
 use super::presence::{Presence, TAG};
 use crate::model::codec::Wire;
+use crate::model::lineage::Lineage;
 use crate::peer::PeerListener;
-use crate::state_machine::Lineage;
 
 /// Maximum concurrent connections: a few per initial member, plus headroom for stray connections.
 const CONNECTIONS_MAX: usize = 256;
@@ -179,6 +179,7 @@ impl DiscoveryServer {
                 bootstrap_status: BootstrapStatus::Empty(it.incarnation),
             }),
             lineage: Lineage::default(),
+            history: None,
         };
         let wants_presence = asked.payload.ends_with(TAG);
         let answer = if wants_presence && let Some((cluster, presence)) = presence {

@@ -252,7 +252,7 @@ impl LocalMember {
                 "the histories of members {:x} and {peer:x} have forked at log index {index}",
                 self.member
             );
-            return Err(HandshakeRejection { removed: false, text, successor_cluster: None });
+            return Err(HandshakeRejection::new(text));
         }
         let Some(HistoryReport { leads, history }) = report else {
             // The peer may have been downgraded since its last report.

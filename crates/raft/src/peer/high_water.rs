@@ -131,10 +131,8 @@ impl LocalMember {
         }
         marks.retain(|mark| !self.machine.is_removed(mark.member));
         self.high_water.raise(marks);
-        let rejection = |error: std::io::Error| HandshakeRejection {
-            removed: false,
-            text: format!("member {:x}: {error}", self.member),
-            successor_cluster: None,
+        let rejection = |error: std::io::Error| {
+            HandshakeRejection::new(format!("member {:x}: {error}", self.member))
         };
         self.check(Action::Connect).map_err(rejection)
     }

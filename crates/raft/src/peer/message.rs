@@ -2,6 +2,7 @@
 
 use api::Error;
 use bytes::{Bytes, BytesMut};
+use lineage::History;
 use openraft::raft::{
     AppendEntriesRequest, AppendError, AppendResult, SnapshotResponse, TransferLeaderRequest,
     VoteRequest, VoteResponse,
@@ -102,6 +103,15 @@ pub(crate) struct HandshakeRejection {
     pub(crate) text: String,
     /// Set if the caller's cluster was recovered: the ID of the cluster that supersedes it.
     pub(crate) successor_cluster: Option<u64>,
+    /// The history of `successor_cluster`, by which the caller decides. Releases before 0.6 neither send nor read it.
+    pub(crate) history: Option<Box<History>>,
+}
+
+impl HandshakeRejection {
+    /// A rejection after which the caller goes on as before.
+    pub(crate) fn new(text: String) -> Self {
+        Self { removed: false, text, successor_cluster: None, history: None }
+    }
 }
 
 /// `successor_cluster` was added later. An older release reads only that it was removed, which is also true.
@@ -111,6 +121,7 @@ impl Wire for HandshakeRejection {
         self.text.put(buffer);
         if let Some(successor_cluster) = self.successor_cluster {
             successor_cluster.put(buffer);
+            self.history.iter().for_each(|history| history.put(buffer));
         }
     }
     fn parse(bytes: &mut Bytes) -> Result<Self> {
@@ -118,6 +129,7 @@ impl Wire for HandshakeRejection {
             removed: bool::parse(bytes)?,
             text: String::parse(bytes)?,
             successor_cluster: if bytes.is_empty() { None } else { Some(u64::parse(bytes)?) },
+            history: if bytes.is_empty() { None } else { Some(Box::new(History::parse(bytes)?)) },
         })
     }
 }
@@ -324,9 +336,15 @@ mod tests {
 
     #[test]
     fn rejection_names_the_recovered_cluster_if_there_is_one() {
-        for successor_cluster in [None, Some(7)] {
-            let refusal =
-                HandshakeRejection { removed: true, text: "a".to_owned(), successor_cluster };
+        for (successor_cluster, history) in
+            [(None, None), (Some(7), None), (Some(7), Some(Box::default()))]
+        {
+            let refusal = HandshakeRejection {
+                removed: true,
+                text: "a".to_owned(),
+                successor_cluster,
+                history,
+            };
             assert_eq!(HandshakeRejection::parse(&mut refusal.to_bytes()), Ok(refusal));
         }
     }

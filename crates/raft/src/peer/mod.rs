@@ -26,6 +26,7 @@ pub(crate) mod recall;
 mod rejected_caller;
 pub(crate) mod releases;
 mod resolver;
+mod rivals;
 pub(crate) mod snapshot_space;
 pub(crate) mod socket;
 pub(crate) mod traffic;
@@ -37,8 +38,8 @@ pub(crate) use dial::Dialer;
 pub use discover::DiscoverError;
 pub(crate) use discover::Responder;
 pub(crate) use discover::{
-    BootstrapStatus, Discovered, DiscoveredMember, InitialMemberIdentity, ask, discover,
-    discover_as, discover_at, is_refusal, successor_at, survey,
+    BootstrapStatus, Discovered, DiscoveredMember, InitialMemberIdentity, OtherCluster, ask,
+    discover, discover_as, discover_at, is_refusal, other_cluster_at, survey,
 };
 pub(crate) use discovery_server::DiscoveryServer;
 pub use forks::ForkStatus;
@@ -53,6 +54,7 @@ pub(crate) use network::NetworkFactory;
 pub(crate) use notes::keep_notes;
 pub(crate) use pool::{LinkPool, LocalMember};
 pub(crate) use presence::{DiskState, Presence, RestoreOffer, Running};
+pub(crate) use rivals::Rival;
 pub(crate) use socket::Stream;
 pub use traffic::PeerStats;
 pub use transfer::{TransferProgress, TransferStats};

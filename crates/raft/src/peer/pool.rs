@@ -15,12 +15,14 @@ use tokio::time::Instant;
 
 use super::connection::Notice;
 use super::dial::Dialer;
+use super::discover::OtherCluster;
 use super::forks::ForkDetector;
 use super::high_water::HighWaterMarks;
 use super::link::Link;
 use super::message::{HandshakeRejection, Hello};
 use super::path::Path;
 use super::releases::PeerReleases;
+use super::rivals::Rivals;
 use super::traffic::{PeerStats, Traffic};
 use crate::model::codec::Wire;
 use crate::model::hooks::Hooks;
@@ -75,6 +77,9 @@ pub(crate) struct LocalMember {
     pub(crate) high_water: HighWaterMarks,
     pub(crate) forks: ForkDetector,
     pub(crate) releases: PeerReleases,
+    pub(crate) rivals: Rivals,
+    /// The witness fences the clusters that this one has replaced, so this one never gives way by itself.
+    pub(crate) has_witness: bool,
     /// Completes when the recovered cluster that replaces this one has been recorded on disk.
     superseded: Once,
 }
@@ -116,6 +121,8 @@ impl LocalMember {
             high_water: HighWaterMarks::default(),
             forks,
             releases: PeerReleases::default(),
+            rivals: Rivals::default(),
+            has_witness: false,
             superseded: Once::new(),
         }
     }
@@ -269,8 +276,7 @@ impl LocalMember {
     /// membership. While the membership has none, the first incarnation seen for that member ID is required. That
     /// pin is made durable before any message from the peer is processed.
     pub(crate) fn check_peer(&self, hello: &Hello) -> Result<(), HandshakeRejection> {
-        let refuse =
-            |text| Err(HandshakeRejection { removed: false, text, successor_cluster: None });
+        let refuse = |text| Err(HandshakeRejection::new(text));
         // Before the other checks: every member that the peer knows may have been replaced since.
         if let Some(notice) = self.end_of_membership(hello) {
             return Err(notice);
@@ -297,10 +303,8 @@ impl LocalMember {
             return refuse(format!("member {:x}: {mismatch}", hello.from));
         }
         let is_new = self.data_dir.pinned(member).is_none();
-        self.data_dir.pin(member, hello.incarnation).map_err(|error| HandshakeRejection {
-            removed: false,
-            text: format!("member {:x}: {error}", hello.from),
-            successor_cluster: None,
+        self.data_dir.pin(member, hello.incarnation).map_err(|error| {
+            HandshakeRejection::new(format!("member {:x}: {error}", hello.from))
         })?;
         if is_new {
             // Wake the task with which a leader records the peer's incarnation in the membership.
@@ -316,19 +320,27 @@ impl LocalMember {
         }
         if self.machine.is_removed(hello.from) {
             let text = format!("member {:x} was removed from the cluster", hello.from);
-            return Some(HandshakeRejection { removed: true, text, successor_cluster: None });
+            return Some(HandshakeRejection { removed: true, ..HandshakeRejection::new(text) });
         }
         None
     }
 
-    /// The notice for a member of the cluster `theirs`, if this cluster supersedes that cluster.
+    /// The notice for a member of the cluster `theirs`, if this cluster supersedes that cluster. A member of an earlier
+    /// release obeys it without comparing, so it gets the notice only in the cases in which that release sends it.
     pub(super) fn recovery_notice(&self, theirs: u64) -> Option<HandshakeRejection> {
+        let is_parent = self.machine.membership.read().lineage.is_recovered_from(theirs);
+        (is_parent && self.history().replaces(theirs)).then(|| self.successor_notice(theirs))
+    }
+
+    /// A member of an earlier release obeys this notice. A later one compares the histories.
+    pub(super) fn successor_notice(&self, theirs: u64) -> HandshakeRejection {
         let ours = self.cluster;
-        if theirs != ours && self.machine.membership.read().lineage.is_recovered_from(theirs) {
-            let text = format!("cluster {theirs:x} was recovered and is now cluster {ours:x}");
-            return Some(HandshakeRejection { removed: true, text, successor_cluster: Some(ours) });
+        HandshakeRejection {
+            removed: true,
+            text: format!("cluster {theirs:x} was recovered and is now cluster {ours:x}"),
+            successor_cluster: Some(ours),
+            history: Some(Box::new(self.history())),
         }
-        None
     }
 
     /// Handles a removal notice from a peer, with the same effect as applying the removal from the log.
@@ -387,12 +399,15 @@ impl LocalMember {
     /// Handles a rejected handshake. A removal or recovery stops this member; other reasons are logged for the
     /// operator.
     pub(crate) fn refused_by(&self, target: u64, refusal: &HandshakeRejection) {
-        if let Some(successor_cluster) = refusal.successor_cluster {
-            let peer_urls = self.addresses(target).iter().map(ToString::to_string).collect();
-            self.record_successor(KnownCluster { cluster: successor_cluster, peer_urls });
+        if let Some(other) = OtherCluster::of_rejection(refusal.clone()) {
+            self.meet(&other, &self.addresses(target));
         } else if refusal.removed {
-            self.handle_removal_notice();
-        } else if self.complained.lock().insert(target) {
+            return self.handle_removal_notice();
+        } else {
+            // A cluster that has replaced this one from an older backup does not know this cluster's ID.
+            self.ask_about_cluster(&self.addresses(target));
+        }
+        if self.may(Action::Vote) && self.complained.lock().insert(target) {
             tracing::warn!(peer = %MemberId(target), reason = refusal.text, "peer rejected this member");
         }
     }

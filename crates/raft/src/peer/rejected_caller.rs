@@ -7,6 +7,7 @@ use std::io;
 
 use tokio::io::AsyncReadExt;
 
+use super::discover::COMPARES_HISTORIES;
 use super::frame::{self, Frame, Kind, PREFACE};
 use super::listener::first_frame;
 use super::message::{HandshakeRejection, Hello};
@@ -41,12 +42,12 @@ impl RejectedCaller {
             return Ok(());
         }
         let request = first_frame(&mut self.stream).await?;
-        let notice = local.and_then(|local| end_of_membership(local, request));
-        let refusal = notice.unwrap_or_else(|| HandshakeRejection {
-            removed: false,
-            text: self.reason.clone(),
-            successor_cluster: None,
-        });
+        let mut notice = local.and_then(|local| end_of_membership(local, request));
+        // This caller cannot ask the cluster to give way, so it must not wait for that.
+        if let Some(history) = notice.as_mut().and_then(|notice| notice.history.as_mut()) {
+            history.may_concede = false;
+        }
+        let refusal = notice.unwrap_or_else(|| HandshakeRejection::new(self.reason.clone()));
         frame::write(&mut self.stream, &Frame::new(Kind::Refused, 0, refusal.to_bytes())).await
     }
 }
@@ -55,7 +56,13 @@ impl RejectedCaller {
 fn end_of_membership(local: &LocalMember, mut request: Frame) -> Option<HandshakeRejection> {
     match request.kind {
         Kind::Hello => local.end_of_membership(&Hello::parse(&mut request.payload).ok()?),
-        Kind::Discover => local.recovery_notice(u64::parse(&mut request.payload).ok()?),
+        Kind::Discover => {
+            let theirs = u64::parse(&mut request.payload).ok()?;
+            if theirs != local.cluster && request.payload == COMPARES_HISTORIES {
+                return Some(local.successor_notice(theirs));
+            }
+            local.recovery_notice(theirs)
+        }
         _ => None,
     }
 }

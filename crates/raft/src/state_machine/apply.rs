@@ -6,12 +6,14 @@ use std::time::Duration;
 use api::Error;
 use futures::{Stream, TryStreamExt};
 use host::task::blocking;
+use lineage::Amendment;
 use openraft::EntryPayload;
 use openraft::storage::{ApplyResponder, EntryResponder};
 use storage::Batch;
 use store::{Change, Command, MemberId, Op, Outcome, Reply};
 use tokio::time::Instant;
 
+use super::history::is_client_write;
 use super::state::MachineState;
 use crate::log::to_position;
 use crate::model::codec::Wire;
@@ -43,6 +45,8 @@ struct ApplyBatch {
     last: Option<LogId>,
     /// The first of these entries is the first of its term.
     begins_term: bool,
+    /// A leader has begun that term. A bootstrap or a recovery begins its own with a membership.
+    follows_election: bool,
     commands: Vec<Command>,
     bytes: usize,
     responders: Vec<ApplyResponder<TypeConfig>>,
@@ -80,6 +84,7 @@ impl MachineState {
                 term = entry_term;
                 self.apply_commands(&mut pending, None)?;
                 pending.begins_term = true;
+                pending.follows_election = !matches!(entry.payload, EntryPayload::Membership(_));
             }
             pending.last = Some(entry.log_id);
             pending.responders.extend(responder);
@@ -139,6 +144,11 @@ impl MachineState {
             if std::mem::take(&mut pending.begins_term) {
                 self.store.begin_term(&mut changes);
             }
+            let follows_election = std::mem::take(&mut pending.follows_election);
+            if follows_election {
+                self.note_quiet(self.mark());
+            }
+            let quiet_since = (!pending.commands.iter().any(is_client_write)).then(|| self.mark());
             first = Instant::now();
             let applied = || ends.push(Instant::now());
             let delivery = |command: &Command| self.waiters.delivery(command.id());
@@ -146,9 +156,16 @@ impl MachineState {
                 .apply_each(&pending.commands, &mut outcomes, &mut changes, delivery, applied)
                 .map_err(io::Error::other)?;
             assert_eq!(outcomes.len(), commands, "the outcomes do not match the commands");
+            let expired_since = quiet_since.filter(|before| before.change != self.mark().change);
+            if let Some(before) = expired_since {
+                self.note_quiet(before);
+            }
             // Apply this after the commands, in log order: one of them may come from a member that is being
             // removed.
             let membership = match special {
+                None if follows_election || expired_since.is_some() => {
+                    Some(self.membership.read().to_bytes())
+                }
                 None => None,
                 Some(MembershipEntry::Membership(membership)) => {
                     Some(self.advance_membership(last, membership, &mut changes))
@@ -176,6 +193,7 @@ impl MachineState {
         if is_special {
             self.membership_applied.notify_one();
             self.members_to_tend.notify_one();
+            self.lineage_to_tend.notify_one();
         }
         pending.bytes = 0;
         self.hooks.apply_took(commands, begin.elapsed());
@@ -207,14 +225,18 @@ impl MachineState {
         }
     }
 
-    /// Changes the open operation. Returns the proposer's outcome and the encoded membership state to store.
+    /// Changes the open operation or the lineage. Returns the proposer's outcome and the encoded membership state to store.
     fn apply_record(&self, command: &Command) -> io::Result<(Outcome, bytes::Bytes)> {
         let Op::MembershipRecord(body) = command.op() else {
             return Err(io::Error::other("a command classified as a membership record is not one"));
         };
-        let record = Record::parse(&mut body.clone()).map_err(io::Error::other)?;
+        let mut body = body.clone();
+        let record = Record::parse(&mut body).map_err(io::Error::other)?;
         let mut current = self.membership.write();
-        let outcome = if current.record(record) {
+        let outcome = if !body.is_empty() {
+            current.lineage.record.amend(Amendment::parse(&mut body).map_err(io::Error::other)?);
+            Ok(Reply::Empty)
+        } else if current.record(record) {
             Ok(Reply::Empty)
         } else {
             Err(Error::Unavailable(OPERATION_CONFLICT.to_owned()))

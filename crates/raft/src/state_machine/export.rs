@@ -3,6 +3,8 @@
 use std::io;
 use std::time::Duration;
 
+use lineage::{HexId, Record};
+use serde::{Deserialize, Serialize};
 use storage::{Export, Health};
 use store::MemberId;
 
@@ -22,12 +24,24 @@ pub struct FrozenState {
     pub members: Vec<MemberInfo>,
     /// The IDs of removed members, which are never reused.
     pub removed: Vec<MemberId>,
+    /// `None` if the cluster is not known.
+    pub lineage: Option<SnapshotLineage>,
+}
+
+/// The cluster whose state a snapshot file has.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SnapshotLineage {
+    /// The cluster's ID.
+    pub cluster_id: HexId,
+    /// The cluster's record.
+    #[serde(flatten)]
+    pub record: Record,
 }
 
 impl MachineState {
     /// Freezes the state, with everything that was acknowledged here before the call. Needs no disk space.
     /// Blocks.
-    pub(crate) fn freeze(&self) -> io::Result<FrozenState> {
+    pub(crate) fn freeze(&self, cluster: u64) -> io::Result<FrozenState> {
         let hold = self.backend.hold_rows();
         let trimmed_at = self.trimmed_at();
         if self.backend.health() != Health::DiskFull {
@@ -39,6 +53,10 @@ impl MachineState {
         Ok(FrozenState {
             members: listed(&membership.stored, &attributes),
             removed: membership.tombstones.keys().copied().map(MemberId).collect(),
+            lineage: Some(SnapshotLineage {
+                cluster_id: HexId(cluster),
+                record: membership.lineage.record.lasting(),
+            }),
             rows,
         })
     }
@@ -99,10 +117,10 @@ pub(super) mod tests {
     async fn frozen_state_lists_current_and_removed_members() {
         let directory = tempfile::tempdir().expect("a temporary directory");
         let machine = machine(directory.path());
-        let empty = machine.freeze().expect("frozen");
+        let empty = machine.freeze(7).expect("frozen");
         assert!(empty.members.is_empty() && empty.removed.is_empty() && mains(&empty).is_empty());
         apply(&machine, [members(1, &[1, 2]), put(2), members(3, &[1])]).await;
-        let frozen = machine.freeze().expect("frozen");
+        let frozen = machine.freeze(7).expect("frozen");
         let ids: Vec<MemberId> = frozen.members.iter().map(|member| member.id).collect();
         assert_eq!((ids, &frozen.removed[..]), (vec![MemberId(1)], &[MemberId(2)][..]));
         assert_eq!(frozen.members[0].peer_urls, ["http://1"]);
@@ -121,7 +139,7 @@ pub(super) mod tests {
             let compaction = CompactionRequest { revision: round * 20 - 5, physical: false };
             apply(&machine, puts).await;
             apply(&machine, [entry(index, Op::Compact(compaction))]).await;
-            let frozen = machine.freeze().expect("frozen");
+            let frozen = machine.freeze(7).expect("frozen");
             let expected: Vec<i64> = (round * 20 - 5..=round * 20 + 1).collect();
             assert_eq!(mains(&frozen), expected, "round {round}");
         }

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use bytes::{Bytes, BytesMut};
 use store::MemberId;
 
-use super::lineage::Lineage;
 use crate::model::codec::{DecodeError, Wire};
+use crate::model::lineage::Lineage;
 use crate::model::operation::{OpenOperation, Record, RemovalReason, Tombstone};
 use crate::model::types::StoredMembership;
 

@@ -3,7 +3,7 @@
 mod apply;
 mod compact;
 mod export;
-mod lineage;
+mod history;
 mod membership;
 pub(crate) mod restored;
 pub(crate) mod skipped_values;
@@ -19,8 +19,8 @@ pub(crate) type Raft = openraft::Raft<TypeConfig, Machine>;
 #[cfg(test)]
 mod tests;
 
-pub use export::FrozenState;
-pub(crate) use lineage::Lineage;
+pub use export::{FrozenState, SnapshotLineage};
+pub(crate) use history::{is_client_write, may_change_keys};
 pub(crate) use membership::ClusterMembership;
 pub(crate) use snapshot::{SnapshotData, stored_membership};
 pub(crate) use state::{Machine, MachineState};

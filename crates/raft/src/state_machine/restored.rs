@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
+use lineage::Record;
 use sha1::Digest;
 use storage::{Incarnation, LogPosition};
 use store::MemberId;
@@ -11,6 +12,7 @@ use store::MemberId;
 use crate::log::{from_position, to_position};
 use crate::model::codec::{Wire, log_id};
 use crate::model::ids::first_eight;
+use crate::model::lineage::Lineage;
 use crate::model::types::{Membership, Peer, StoredMembership};
 use crate::state_machine::ClusterMembership;
 
@@ -40,7 +42,11 @@ pub struct RestoredMember {
 ///
 /// # Panics
 /// If `members` is empty.
-pub fn restored_membership(members: &[RestoredMember], position: LogPosition) -> Bytes {
+pub fn restored_membership(
+    members: &[RestoredMember],
+    position: LogPosition,
+    record: Record,
+) -> Bytes {
     let voters: BTreeSet<u64> = members.iter().map(|member| member.id.0).collect();
     let peer = |member: &RestoredMember| Peer {
         peer_urls: member.peer_urls.clone(),
@@ -51,7 +57,8 @@ pub fn restored_membership(members: &[RestoredMember], position: LogPosition) ->
         members.iter().map(|member| (member.id.0, peer(member))).collect();
     let membership = Membership::new(vec![voters], nodes).expect("voters are nodes, one at least");
     let stored = StoredMembership::new(Some(from_position(position)), membership);
-    ClusterMembership { stored, ..ClusterMembership::default() }.to_bytes()
+    let lineage = Lineage { record, ..Lineage::default() };
+    ClusterMembership { stored, lineage, ..ClusterMembership::default() }.to_bytes()
 }
 
 /// The ID of a restored cluster. `origin` identifies the backup. Members bootstrapped from empty directories or
@@ -80,8 +87,12 @@ mod tests {
             peer_urls: vec![format!("http://{id}")],
             incarnation: None,
         });
-        let stored = stored_membership(Some(restored_membership(&members, restored_position())))
-            .expect("our own");
+        let stored = stored_membership(Some(restored_membership(
+            &members,
+            restored_position(),
+            Record::default(),
+        )))
+        .expect("our own");
         assert_eq!(stored.stored.voter_ids().collect::<Vec<_>>(), [1, 2]);
         assert_eq!(stored.stored.get_node(&1).expect("a node").peer_urls, ["http://1"]);
         assert_eq!(stored.stored.log_id().map(to_position), Some(restored_position()));

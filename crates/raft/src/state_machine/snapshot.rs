@@ -146,6 +146,7 @@ impl MachineState {
         }
         host::step("store replaced");
         self.membership_applied.notify_one();
+        self.lineage_to_tend.notify_one();
         Ok(())
     }
 

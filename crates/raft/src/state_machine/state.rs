@@ -36,6 +36,8 @@ pub(crate) struct MachineState {
     pub(crate) membership_applied: Notify,
     /// Signals that the leader may have membership tasks pending.
     pub(crate) members_to_tend: Notify,
+    /// Signals that the lineage may have changed, or that a related cluster has been in contact.
+    pub(crate) lineage_to_tend: Notify,
     /// How a store loaded from a snapshot is set up.
     pub(crate) store_options: store::Options,
     /// Held while the store changes, until the change is queued for the database. Writes from other tasks must
@@ -68,6 +70,7 @@ impl MachineState {
             participation: Arc::default(),
             membership_applied: Notify::new(),
             members_to_tend: Notify::new(),
+            lineage_to_tend: Notify::new(),
             store_options,
             changing: Mutex::default(),
             applied: Mutex::new(applied),

@@ -286,7 +286,7 @@ async fn rows_are_deleted_oldest_first_and_no_restart_or_backup_resurrects_a_key
         oldest = rows[0];
         let restarted = machine.backend.load(machine.store_options.clone()).expect("readable");
         assert_eq!(restarted.keys_total(), 1);
-        assert_eq!(super::export::tests::mains(&machine.freeze().expect("frozen")), [62]);
+        assert_eq!(super::export::tests::mains(&machine.freeze(7).expect("frozen")), [62]);
         if !goes_on {
             return assert_eq!(oldest, 62);
         }
@@ -313,7 +313,7 @@ async fn compactions_during_a_backup_delete_their_rows_after_it() {
     let directory = tempfile::tempdir().expect("a temporary directory");
     let machine = machine(directory.path());
     apply(&machine, (1..10).map(put)).await;
-    let frozen = machine.freeze().expect("frozen");
+    let frozen = machine.freeze(7).expect("frozen");
     frozen.rows.release_tables().expect("readable");
     for (index, revision) in [(10, 4), (11, 8)] {
         let compaction = CompactionRequest { revision, physical: false };
@@ -323,7 +323,7 @@ async fn compactions_during_a_backup_delete_their_rows_after_it() {
     }
     machine.flush().await.expect("on disk");
     assert_eq!(super::export::tests::mains(&frozen), Vec::from_iter(2..=10));
-    assert_eq!(super::export::tests::mains(&machine.freeze().expect("frozen")), [8, 9, 10]);
+    assert_eq!(super::export::tests::mains(&machine.freeze(7).expect("frozen")), [8, 9, 10]);
     drop(frozen);
     assert!(machine.has_rows_to_delete());
     while machine.compact_step(8, 1) {}

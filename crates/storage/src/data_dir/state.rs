@@ -234,6 +234,8 @@ pub enum BootRecord {
     SuccessorSilent,
     /// The member is fenced after a fork, so its data must never be deleted for disk space.
     Forked,
+    /// The revision after which the member has writes that the cluster which replaced its own lacks.
+    Diverged,
 }
 
 impl BootRecord {
@@ -250,6 +252,7 @@ impl BootRecord {
             Self::Copy => "copy",
             Self::SuccessorSilent => "heir-silent",
             Self::Forked => "forked",
+            Self::Diverged => "diverged",
         }
     }
 }

@@ -4,7 +4,7 @@ use std::collections::HashSet;
 
 use backup::progress;
 use backup::stores::{Entry, Error, Store, note, races};
-use json_types::quoratectl::CheckedBackup;
+use json_types::quoratectl::{Backup, CheckedBackup};
 use serde_json::json;
 
 use super::flags::Origin;
@@ -18,7 +18,20 @@ const TITLES: [&str; 8] = ["ID", "KIND", "CLUSTER", "LINE", "REVISION", "TIME", 
 /// Prints the backups, oldest first.
 pub async fn list(origin: &Origin, context: &mut Context) -> Result<(), Failure> {
     context.printer.takes(FORMATS)?;
-    print(context, &origin.open()?.catalog().await?.entries, &[])
+    let store = origin.open()?;
+    let catalog = store.catalog().await?;
+    if context.printer.format != Format::Json {
+        return print(context, &catalog.entries, &[]);
+    }
+    let mut backups = Vec::new();
+    for entries in catalog.entries.chunk_by(|one, next| one.line == next.line) {
+        // The names alone are a valid list, even if no manifest can be read.
+        let lineage = store.lineage_of(&catalog, entries[0].line).await.ok();
+        let describe = |entry: &Entry| Backup { lineage: lineage.clone(), ..entry.description() };
+        backups.extend(entries.iter().map(describe));
+    }
+    context.printer.line(&json!(backups).to_string())?;
+    Ok(context.printer.flush()?)
 }
 
 /// Reads every backup. Fails if the store is empty or any backup cannot be restored.

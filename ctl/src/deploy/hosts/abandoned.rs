@@ -6,7 +6,7 @@ use super::console::say;
 use super::deployment::Deployment;
 use super::file::Host;
 use super::survey::{Report, Survey};
-use super::{certificates, generation, state};
+use super::{certificates, checks, generation, state};
 use crate::model::failure::Failure;
 
 /// Probes the abandoned hosts. One that is in the file again is an ordinary host.
@@ -57,6 +57,7 @@ pub async fn stop_returned(deployment: &mut Deployment, current: &Survey) -> Res
         return Ok(());
     }
     let (mut hosts, returned) = survey(deployment).await?;
+    checks::check_no_conflict(&returned)?;
     for report in &returned.reports {
         if holds_old_cluster(deployment, current, report)? {
             say(&format!("{} has returned with the old cluster: stop it", report.host()));

@@ -103,6 +103,13 @@ pub fn check_own_ca(deployment: &Deployment) -> Result<(), Failure> {
     )))
 }
 
+/// Checks that no member awaits an operator's choice between two clusters. A plan would archive one side's writes.
+pub fn check_no_conflict(survey: &Survey) -> Result<(), Failure> {
+    let line =
+        |report: &Report| Some(format!("{}: {}", report.host(), report.facts.member.conflict()?));
+    refuse_if_any(&Vec::from_iter(survey.ours().filter_map(line)))
+}
+
 /// Checks that the serving members are the cluster of the state, under the names of the file.
 pub fn check_cluster(deployment: &Deployment, survey: &Survey) -> Result<(), Failure> {
     let Some(view) = survey.view() else { return Ok(()) };
@@ -113,8 +120,8 @@ pub fn check_cluster(deployment: &Deployment, survey: &Survey) -> Result<(), Fai
         && !view.continues(recorded)
     {
         return Err(failure(format!(
-            "the hosts serve cluster {id} instead of {recorded}; if you restored it by hand, delete cluster_id in \
-             tls/{}. Otherwise they serve an old cluster: stop them",
+            "the hosts serve cluster {id} instead of {recorded}; if you restored it by hand, or {recorded} has given \
+             way to it, delete cluster_id in tls/{}. Otherwise they serve an old cluster: stop them",
             state::NAME
         )));
     }
@@ -139,7 +146,7 @@ fn check_same_cluster(report: &Report, own: &Status, view: &Status) -> Result<()
     }
     if view.continues(own_id) {
         return Err(report.remote.failure(format!(
-            "it runs a member of the old cluster {own_id}, whose writes are lost; run systemctl stop quorate there, \
+            "it runs a member of the old cluster {own_id}, whose later writes the new one lacks; run systemctl stop quorate there, \
              then quoratectl cluster up"
         )));
     }

@@ -28,6 +28,7 @@ mod generation;
 mod ignored_keys;
 mod lost_keys;
 mod new_file;
+mod own_backups;
 mod plan;
 mod preflight;
 mod record;

@@ -76,7 +76,7 @@ pub async fn run(
     say(&format!("Recovering on {}", remote.host));
     remote.recover(&plan).await?;
     let status = waits::for_member(&remote, Goal::Serving, deployment.options.wait).await?;
-    deployment.state.cluster_id = status.cluster_id;
+    deployment.state.note_cluster(&status);
     generation::publish_state(deployment, survey).await?;
     if !outages.is_empty() {
         say(&format!(

@@ -5,6 +5,8 @@ use std::collections::BTreeMap;
 use std::fs::File;
 use std::path::{Path, PathBuf};
 
+use json_types::status::Status;
+use lineage::Ancestry;
 use rustix::fs::{FlockOperation, flock};
 use serde::{Deserialize, Serialize};
 
@@ -18,6 +20,9 @@ pub const NAME: &str = "cluster-state.json";
 /// Two whole clusters.
 const ABANDONED_MAX: usize = 14;
 
+/// As many as a cluster has ancestors.
+const FORMER_IDS_MAX: usize = 64;
+
 /// What earlier runs have done.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
@@ -28,6 +33,10 @@ pub struct State {
     pub applied: Option<String>,
     /// Once it is set, no run bootstraps an empty cluster.
     pub cluster_id: Option<String>,
+    /// The identity and ancestors of that cluster.
+    pub lineage: Option<Ancestry>,
+    /// The IDs that the cluster had before its recoveries and restores, newest last.
+    pub former_cluster_ids: Vec<String>,
     /// The hosts that may hold certificates. A host is recorded before it gets any, and forgotten after their revocation.
     pub hosts: Vec<Host>,
     /// Each host's server, peer and backup certificate, by address. Any copy of the directory can then revoke those of
@@ -82,6 +91,19 @@ impl State {
         let Some(text) = files::read_if_present(&path(tls))? else { return Ok(Self::default()) };
         serde_json::from_str(&text)
             .map_err(|error| Failure::Other(format!("{}: {error}", path(tls).display())))
+    }
+
+    /// Records the cluster of a serving member as this directory's.
+    pub fn note_cluster(&mut self, status: &Status) {
+        let former = std::mem::replace(&mut self.cluster_id, status.cluster_id.clone());
+        self.lineage.clone_from(&status.lineage);
+        for id in former.into_iter().chain(status.recovered_from.iter().cloned()) {
+            if self.cluster_id.as_ref() != Some(&id) && !self.former_cluster_ids.contains(&id) {
+                self.former_cluster_ids.push(id);
+            }
+        }
+        self.former_cluster_ids
+            .drain(..self.former_cluster_ids.len().saturating_sub(FORMER_IDS_MAX));
     }
 
     /// Adds a host to `abandoned`.

@@ -107,7 +107,7 @@ impl Overview {
                 && !report.facts.member.service.is_off()
             {
                 self.add(format!(
-                    "{host} runs a member of the old cluster, whose writes are lost; quoratectl cluster up stops it"
+                    "{host} runs a member of the old cluster, whose later writes the new one lacks; quoratectl cluster up stops it"
                 ));
             }
         }
@@ -115,6 +115,7 @@ impl Overview {
     }
 
     fn check_cluster(&mut self, deployment: &Deployment, survey: &Survey) {
+        self.add_failure(checks::check_no_conflict(survey));
         self.add_failure(checks::check_cluster(deployment, survey));
         for departing in survey.departing(deployment) {
             self.notes.push(format!("{} is not in {NAME}; cluster up removes it", departing.label));
@@ -154,7 +155,7 @@ impl Overview {
         self.add_failure(checks::check_owner(deployment, report));
         self.add_failure(checks::check_clock(report));
         self.add_failure(checks::check_edits(deployment, report));
-        if facts.member.serving().is_none() {
+        if facts.member.serving().is_none() && facts.member.conflict().is_none() {
             self.add(format!("{host} does not serve ({})", facts.member.condition()));
         }
         for (unit, service) in

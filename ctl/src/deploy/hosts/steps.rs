@@ -9,7 +9,7 @@ use super::file::Host;
 use super::plan::{Departing, Step};
 use super::preflight::stages_package;
 use super::remote::Remote;
-use super::remote::admin::{MemberList, Removal};
+use super::remote::admin::{MemberList, Removal, Status};
 use super::settings::{self, Start};
 use super::survey::{Report, Survey};
 use super::waits::{self, Goal};
@@ -52,7 +52,7 @@ impl<'a> Executor<'a> {
                 let status = waits::for_member(remote, Goal::Serving, wait).await?;
                 if self.deployment.state.cluster_id.is_none() {
                     // From now on no run bootstraps a cluster.
-                    self.deployment.state.cluster_id = status.cluster_id;
+                    self.deployment.state.note_cluster(&status);
                 }
                 self.deployment.save()
             }
@@ -125,12 +125,23 @@ impl<'a> Executor<'a> {
         let (_, view) = waits::for_quorum(&self.survey.remotes()).await?;
         if view.listed(&report.host().member).is_some() {
             self.restart(report).await?;
-        } else {
+        } else if !self.rejoins_by_itself(report, &view).await? {
             report.remote.archive().await?;
             self.start(report, Start::Join).await?;
         }
         let wait = self.deployment.options.wait;
         waits::for_member(&report.remote, Goal::Responding, wait).await.map(drop)
+    }
+
+    /// A member that a recovery or restore has left behind may have writes that the cluster lacks, so it is started
+    /// with its data, and compares the two histories.
+    async fn rejoins_by_itself(&mut self, report: &Report, view: &Status) -> Result<bool, Failure> {
+        let has_ancestors = view.lineage.as_ref().is_some_and(|it| !it.ancestors.is_empty());
+        if !has_ancestors || !report.is_ours || !report.facts.disks.has_database {
+            return Ok(false);
+        }
+        self.start(report, Start::Join).await?;
+        waits::for_rejoin(&report.remote, view).await
     }
 
     async fn remove(&mut self, departing: &Departing) -> Result<(), Failure> {

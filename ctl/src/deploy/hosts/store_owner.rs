@@ -4,6 +4,7 @@
 //! retention would delete the first cluster's backups.
 
 use super::deployment::Deployment;
+use super::own_backups::{Kinship, OwnCluster};
 use super::remote::backups::Backup;
 use super::settings::parse_variables;
 use super::survey::{Report, Survey};
@@ -25,10 +26,7 @@ pub fn is_foreign(deployment: &Deployment, survey: &Survey, found: &[Backup]) ->
             return false;
         }
     }
-    let writer = format!("{:0>16}", newest.cluster_id);
-    let is_own = state.cluster_id.as_ref() == Some(&writer)
-        || survey.view().is_some_and(|view| view.continues(&writer));
-    !is_own
+    OwnCluster::of(deployment, survey).is_none_or(|own| own.kinship(newest) != Kinship::Own)
 }
 
 /// Whether a restore may be a drill in a copy of the directory: all its hosts are new, and an earlier host that ssh

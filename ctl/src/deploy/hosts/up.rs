@@ -99,6 +99,7 @@ pub async fn checked_plan(
     survey: &Survey,
     restart: Restart,
 ) -> Result<Plan, Failure> {
+    checks::check_no_conflict(survey)?;
     checks::check_hosts(deployment, survey, Etcd::Obstacle).await?;
     checks::check_cluster(deployment, survey)?;
     let mut situation = situation::observe(deployment, survey)?;
@@ -146,7 +147,7 @@ async fn apply(
     }
     if let Some(view) = survey.view() {
         store_owner::accept(deployment);
-        deployment.state.cluster_id.clone_from(&view.cluster_id);
+        deployment.state.note_cluster(view);
     }
     generation::publish_file(deployment, survey).await?;
 

@@ -71,6 +71,29 @@ pub async fn for_member(
     )))
 }
 
+/// Waits until a member with data has joined the cluster of `view`. Returns false if it stays out.
+///
+/// # Errors
+/// When the member has writes that this cluster lacks.
+pub async fn for_rejoin(remote: &Remote, view: &Status) -> Result<bool, Failure> {
+    let mut deadline = Deadline::after(SETTLE_MAX);
+    loop {
+        let member = remote.member_facts().await?;
+        if let Some(conflict) = member.conflict() {
+            return Err(remote.failure(conflict));
+        }
+        let cluster_id = member.status.as_ref().map(|status| &status.cluster_id);
+        if member.state() == Some(MemberState::Member) && cluster_id == Some(&view.cluster_id) {
+            return Ok(true);
+        }
+        let stays_out = member.service.activity == Activity::Failed
+            || matches!(member.state(), Some(MemberState::Refused | MemberState::Left));
+        if stays_out || !deadline.pause(&member.condition()).await {
+            return Ok(false);
+        }
+    }
+}
+
 /// Waits until a member serves, and returns its host and status.
 pub async fn for_quorum(remotes: &[Remote]) -> Result<(Remote, Status), Failure> {
     let mut deadline = Deadline::after(SETTLE_MAX);

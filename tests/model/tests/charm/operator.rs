@@ -105,6 +105,7 @@ pub fn add(suite: &mut Suite<'_>) {
     cases!(
         suite.on_both_jujus(),
         rebuild::rebuild_wins_when_lost_units_return,
+        rebuild::rebuild_keeps_the_writes_of_returned_units_until_a_choice,
         upgrade_pause::upgrade_pauses_and_resumes
     );
 }

@@ -96,6 +96,35 @@ pub fn rebuild_wins_when_lost_units_return(juju: Version) {
     }
 }
 
+/// The lost machines return while the rebuilt one is down, and take a write. Only an operator may give that write up.
+pub fn rebuild_keeps_the_writes_of_returned_units_until_a_choice(juju: Version) {
+    let etcd = Etcd::healthy_on(juju, 93, 3, &[]);
+    etcd.allow_update_status();
+    let survivor = etcd.others(&etcd.juju_leader()).remove(0);
+    let lost = etcd.others(&survivor);
+    lost.iter().for_each(|unit| etcd.model.kill_machine(unit).unwrap());
+    let confirm = json!({ "confirm": plan(&etcd, &survivor).results["confirm"] });
+    let rebuilt = done(&etcd, &survivor, ACTION, confirm).results;
+    etcd.store_of(std::slice::from_ref(&survivor)).put("new", "1");
+    etcd.model.kill_machine(&survivor).unwrap();
+    lost.iter().for_each(|unit| etcd.model.start_machine(unit).unwrap());
+    etcd.store_of(&lost).put("old", "1");
+    etcd.model.start_machine(&survivor).unwrap();
+
+    etcd.settle("every unit reports the conflict", |etcd| {
+        let units = etcd.model.status().units;
+        etcd.units().iter().all(|unit| units[unit].status.message.contains("diverged"))
+    });
+    let (_, listed) = etcd.admin(&lost[0], &["lost-keys"]);
+    assert_eq!(listed["keys"][0]["key"], "old", "{listed}");
+    assert!(listed["path"].as_str().unwrap().ends_with("/member"), "{listed}");
+    let (code, choice) = etcd.admin(&survivor, &["choose", "--keep", &rebuilt["cluster-id"]]);
+    assert_eq!(code, Some(0), "{choice}");
+    etcd.becomes_healthy();
+    assert_eq!(etcd.store().get_everywhere("new"), vec![Some("1".to_owned()); 3]);
+    assert_eq!(etcd.store().get_everywhere("old"), vec![None; 3]);
+}
+
 /// The plan, once the member has noticed the quorum loss.
 pub fn plan(etcd: &Etcd, unit: &str) -> Outcome {
     etcd.eventually("the action shows a plan", || {

@@ -82,6 +82,8 @@ impl Visit<'_> {
             Advice::ResolveFork if may_stop && self.is_on_the_other_side(id) => {
                 self.replace(id, message)?
             }
+            // Only a member of the newer cluster accepts this.
+            Advice::ChooseCluster => super::choose_cluster(&self.cluster.servers[id], None),
             Advice::Restart if may_stop => {
                 self.cluster.servers[id].terminate();
                 record_success("restart");

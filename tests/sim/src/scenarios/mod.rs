@@ -2,10 +2,10 @@
 
 mod disks;
 mod elections;
-mod known_losses;
 mod leader_loss;
 mod leases;
 mod locks;
+mod meetings;
 mod membership;
 mod network;
 mod partial_failures;
@@ -23,10 +23,11 @@ use crate::simulation::Ending;
 
 type Scenario = (&'static str, fn() -> Script);
 
-const ALL: [&[Scenario]; 14] = [
+const ALL: [&[Scenario]; 15] = [
     processes::ALL,
     disks::ALL,
     membership::ALL,
+    meetings::ALL,
     network::ALL,
     partial_failures::ALL,
     leases::ALL,
@@ -46,13 +47,13 @@ pub fn names() -> impl Iterator<Item = &'static str> {
 
 /// Also the names of the scripts that are known to fail.
 pub fn all_names() -> impl Iterator<Item = &'static str> {
-    names().chain(known_losses::ALL.iter().map(|(name, _)| *name))
+    names().chain(meetings::KNOWN_LOSSES.iter().map(|(name, _)| *name))
 }
 
 /// # Panics
 /// If an assertion of the script fails. The panic hook reports that like any other failure.
 pub fn run(name: &str) -> Result<Ending, String> {
-    let mut all = ALL.into_iter().flatten().chain(known_losses::ALL);
+    let mut all = ALL.into_iter().flatten().chain(meetings::KNOWN_LOSSES);
     let (_, play) = all.find(|(known, _)| *known == name).expect("a known name");
     play().finish()
 }

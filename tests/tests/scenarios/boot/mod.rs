@@ -4,6 +4,7 @@ mod bootstrap;
 mod damage;
 mod files;
 mod grown;
+mod lineage;
 mod lost_disks;
 mod quorum_loss;
 mod refusals;
@@ -57,6 +58,11 @@ fn register_losses(list: &mut List) {
         quorum_loss::best_of_two_survivors_recovers_the_cluster
     );
     cases!(list.run(27), quorum_loss::a_survivor_returns_to_its_archive);
+    cases!(
+        list.run(27),
+        lineage::recovered_member_wins_although_the_lost_ones_start_first,
+        lineage::writes_on_both_sides_wait_for_an_operators_choice
+    );
     cases!(list.run(28), quorum_loss::two_empty_disks_bootstrap_no_cluster);
     cases!(
         list.run_unless(28, extended()),

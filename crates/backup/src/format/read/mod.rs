@@ -22,6 +22,7 @@ use api::{Version, authpb};
 use aws_lc_rs::digest::{Context, SHA256, SHA256_OUTPUT_LEN};
 use bolt::{Cipher, Reader};
 use prost::Message;
+use raft::SnapshotLineage;
 use store::{LeaseId, Role, User};
 
 pub use error::ReadError;
@@ -228,6 +229,20 @@ impl BackupFile {
     /// When it is damaged.
     pub fn applied_index(&self) -> Result<Option<u64>, ReadError> {
         self.number("meta", "consistent_index")
+    }
+
+    /// The cluster that has written the file; `None` for etcd and for releases before 0.6.
+    ///
+    /// # Errors
+    /// When it is damaged.
+    pub fn lineage(&self) -> Result<Option<SnapshotLineage>, ReadError> {
+        // An etcd that was restored from the file keeps the key, and never updates it.
+        if self.reader().has_commits() {
+            return Ok(None);
+        }
+        let text = self.value("meta", crate::format::records::LINEAGE_KEY)?;
+        let parsed = text.map(|text| serde_json::from_slice(&text)).transpose();
+        parsed.map_err(|_| ReadError::content(&self.path, "the cluster's lineage is damaged"))
     }
 
     /// Every lease with its time to live in seconds.

@@ -32,7 +32,7 @@ fn snapshot(tree: &Tree, scope: V2Scope) -> (V2Changes, Vec<u8>) {
     database.finish(&metadata).expect("written");
     let backend = Backend::open(BackendOptions::new(place.path())).expect("opens");
     let rows = backend.export(None).expect("readable");
-    let state = FrozenState { rows, members: Vec::new(), removed: Vec::new() };
+    let state = FrozenState { rows, members: Vec::new(), removed: Vec::new(), lineage: None };
     let path = place.path().join("snapshot");
     write_for(&state, &scope, File::create(&path).expect("created")).expect("written");
     let changes = BackupFile::open(&path).expect("opens").v2().expect("readable");

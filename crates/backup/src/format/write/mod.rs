@@ -287,7 +287,7 @@ fn removed<W: Write + Seek>(
     keys.iter().try_for_each(|key| Ok(bucket.put(key.as_bytes(), b"removed")?))
 }
 
-/// Writes the raft position, the membership and the compaction revision. The file contains no compacted rows, so the
+/// Writes the raft position, the membership, the lineage and the compaction revision. The file contains no compacted rows, so the
 /// compaction is recorded as both scheduled and finished.
 fn meta<W: Write + Seek>(
     state: &FrozenState,
@@ -296,10 +296,18 @@ fn meta<W: Write + Seek>(
     let position = state.rows.position().unwrap_or_default();
     bucket.put(b"confState", &records::conf_state(&state.members))?;
     bucket.put(b"consistent_index", &position.index.to_be_bytes())?;
-    if let Some(compacted) = state.rows.compacted_revision() {
-        let compacted = records::revision(Revision::new(compacted, 0));
-        bucket.put(b"finishedCompactRev", &compacted)?;
-        bucket.put(b"scheduledCompactRev", &compacted)?;
+    let compacted = state.rows.compacted_revision();
+    let compacted = compacted.map(|compacted| records::revision(Revision::new(compacted, 0)));
+    // In the order of the keys.
+    if let Some(compacted) = &compacted {
+        bucket.put(b"finishedCompactRev", compacted)?;
+    }
+    if let Some(lineage) = &state.lineage {
+        let text = serde_json::to_vec(lineage).expect("numbers and text are JSON");
+        bucket.put(records::LINEAGE_KEY, &text)?;
+    }
+    if let Some(compacted) = &compacted {
+        bucket.put(b"scheduledCompactRev", compacted)?;
     }
     let version = storage_version(state.rows.cluster_version()?.as_deref());
     if records::has_storage_version(&version) {

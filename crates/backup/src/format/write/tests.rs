@@ -41,7 +41,7 @@ fn row(main: i64) -> Change {
 
 fn freeze(backend: &Backend) -> FrozenState {
     let rows = backend.export_holding(None, backend.hold_rows()).unwrap();
-    FrozenState { rows, members: Vec::new(), removed: Vec::new() }
+    FrozenState { rows, members: Vec::new(), removed: Vec::new(), lineage: None }
 }
 
 fn wal_bytes(directory: &Path) -> u64 {

@@ -202,7 +202,7 @@ impl EtcdDir {
         let replayed = self.data.log.pending();
         let initial_state = InitialState {
             position,
-            membership: restored_membership(&members, position),
+            membership: &|_| restored_membership(&members, position, lineage::Record::default()),
             members: &attributes,
             bump: None,
             // Replay needs the alarms, because they were active when etcd applied the pending entries.

@@ -124,6 +124,7 @@ impl Entry {
             bytes: self.bytes,
             compressed: !self.encoding.is_plain(),
             encrypted: self.encoding.is_encrypted(),
+            lineage: None,
             warnings: Vec::new(),
         }
     }

@@ -1,5 +1,6 @@
 //! Which cluster a backup came from, beyond its ID. An ID changes with every restore and recovery.
 
+use lineage::Ancestry;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
@@ -13,6 +14,9 @@ pub struct Provenance {
     pub parents: Vec<u64>,
     /// The SHA-256 of `--initial-cluster-token` in hexadecimal; empty if the token is not set or not known.
     pub token_sha256: String,
+    /// Recorded by release 0.6 and later.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub lineage: Option<Ancestry>,
 }
 
 /// A member of the backed-up cluster.
@@ -28,6 +32,11 @@ impl Provenance {
     /// Whether nothing is known.
     pub fn is_empty(&self) -> bool {
         *self == Self::default()
+    }
+
+    /// The lineage of the backed-up cluster, which has the ID `cluster`.
+    pub fn ancestry(&self, cluster: u64) -> Ancestry {
+        self.lineage.clone().unwrap_or_else(|| Ancestry::of_ids(cluster, &self.parents))
     }
 
     /// The peer URLs of all members.

@@ -2,6 +2,8 @@
 //!
 //! Timelines are ordered by number. A timestamp can raise a doubt but never decides a choice.
 
+use lineage::Ancestry;
+
 use super::entry::Entry;
 use super::provenance::Provenance;
 use super::samples::Samples;
@@ -49,6 +51,11 @@ impl Summary {
         self.last.line.cluster
     }
 
+    /// The lineage of the timeline's cluster.
+    pub fn ancestry(&self) -> Ancestry {
+        self.provenance.ancestry(self.cluster())
+    }
+
     fn shares_keys_with(&self, other: &Self) -> bool {
         self.samples.iter().any(|own| other.samples.iter().any(|their| own.overlap(their)))
     }
@@ -60,6 +67,9 @@ impl Summary {
     /// Whether both are one deployment. A restore may change the addresses or the token, and one script may fill two
     /// clusters with the same keys, so two of these three signs are required.
     pub(crate) fn is_related_to(&self, other: &Self) -> bool {
+        if self.ancestry().is_certainly_unrelated_to(&other.ancestry()) {
+            return false;
+        }
         let (own, their) = (&self.provenance, &other.provenance);
         let signs = [
             own.peer_urls().any(|url| their.peer_urls().any(|it| it == url)),

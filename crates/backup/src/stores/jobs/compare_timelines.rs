@@ -1,7 +1,9 @@
 //! Reads the manifests by which a store's timelines are compared.
 
+use lineage::Ancestry;
+
 use crate::stores::catalog::Catalog;
-use crate::stores::catalog::entry::Entry;
+use crate::stores::catalog::entry::{Entry, Timeline};
 use crate::stores::catalog::manifest::Manifest;
 use crate::stores::catalog::selection::Selection;
 use crate::stores::catalog::timelines::{self, Summary};
@@ -32,6 +34,14 @@ impl Selection {
         Err(Error::Other(format!(
             "cannot tell which backup to restore: {doubt}; choose with {flag} among {listed}"
         )))
+    }
+}
+
+impl Store {
+    /// The lineage of the cluster that has written `line`, from the newest readable manifest.
+    pub async fn lineage_of(&self, catalog: &Catalog, line: Timeline) -> Result<Ancestry, Error> {
+        let manifest = first_readable(self, catalog.of(line).rev()).await?;
+        Ok(manifest.unwrap_or_default().provenance.ancestry(line.cluster))
     }
 }
 

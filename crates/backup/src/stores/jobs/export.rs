@@ -5,6 +5,7 @@ use std::io::{self, Write};
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
+use raft::SnapshotLineage;
 use storage::DataDir;
 
 use crate::format::read::BackupFile;
@@ -55,8 +56,9 @@ fn write_file(
     let data_dir = scratch.path().join("data");
     let other = |error: RestoreError| Error::Other(error.to_string());
     let restored = restore(&full.path()?, point, &data_dir).map_err(other)?;
+    let lineage = BackupFile::open(&full.path()?)?.lineage()?;
     drop(full);
-    let file = convert(&data_dir, scratch.path()).map_err(other)?;
+    let file = convert(&data_dir, scratch.path(), lineage).map_err(other)?;
     let sum = file.sum(true)?;
     File::options()
         .append(true)
@@ -79,8 +81,12 @@ fn restore(file: &Path, point: &PointInTime, data_dir: &Path) -> Result<Restored
     restore.run_to(Some(point))
 }
 
-fn convert(data_dir: &Path, scratch: &Path) -> Result<BackupFile, RestoreError> {
-    directory_to_backup(&DataDir::open(data_dir)?.database_directory(), scratch)
+fn convert(
+    data_dir: &Path,
+    scratch: &Path,
+    lineage: Option<SnapshotLineage>,
+) -> Result<BackupFile, RestoreError> {
+    directory_to_backup(&DataDir::open(data_dir)?.database_directory(), scratch, lineage)
 }
 
 /// Makes `output` appear whole and durably. Never replaces a file.

@@ -19,6 +19,7 @@ impl Provenance {
         let details = details.and_then(|answer| answer.message.details).unwrap_or_default();
         Self {
             members: members.map(|it| Member { id: it.id, peer_urls: it.peer_ur_ls }).collect(),
+            lineage: serde_json::from_str(&details.lineage_json).ok(),
             parents: details.parents,
             token_sha256: details.token_sha256.iter().map(|byte| format!("{byte:02x}")).collect(),
         }

@@ -177,6 +177,10 @@ fn ownership(timeline: &Summary, owner: &BackupOwner) -> Ownership {
     if owner.witnessed.is_empty() {
         return ownership_without_witness(timeline, owner);
     }
+    if owner.lineage.as_ref().is_some_and(|own| own.is_certainly_unrelated_to(&timeline.ancestry()))
+    {
+        return Ownership::Foreign;
+    }
     let is_witnessed = |cluster: &u64| owner.witnessed.contains(cluster);
     match ownership_without_witness(timeline, owner) {
         _ if is_witnessed(&timeline.cluster()) => Ownership::Own,

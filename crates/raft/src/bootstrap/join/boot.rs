@@ -86,6 +86,7 @@ impl BootSettings {
         let initial = config.initial_cluster.iter().flat_map(|(_, urls)| urls);
         BackupOwner {
             witnessed: ids.map(|id| id.0).collect(),
+            lineage: marker.and_then(|marker| marker.lineage.clone()),
             bootstrap_id: initial_member_identity(config).0,
             peer_urls: initial
                 .chain(&config.advertise_peer_urls)
@@ -166,6 +167,9 @@ pub trait Backups: Send + Sync {
 pub struct BackupOwner {
     /// The cluster's current and former IDs according to the witness; empty without a marker.
     pub witnessed: Vec<u64>,
+    /// The cluster's lineage according to the witness.
+    #[serde(default)]
+    pub lineage: Option<lineage::Ancestry>,
     /// The ID that the initial members get when they bootstrap without a witness.
     pub bootstrap_id: u64,
     /// The peer URLs of the initial members, of this member and of the witness's members.

@@ -11,6 +11,8 @@
 //! - [`mod@plain`]: any directory of a member without join settings.
 
 mod empty_directory;
+#[cfg(test)]
+mod meeting_tests;
 mod plain;
 mod repeated_restore;
 mod restore;
@@ -24,6 +26,7 @@ mod used;
 
 use std::collections::BTreeSet;
 
+use lineage::{History, Meeting};
 use storage::{KnownCluster, PriorMembership};
 use store::MemberId;
 use thiserror::Error;
@@ -56,6 +59,10 @@ pub(super) struct JoinInputs<'a> {
     pub(super) past: Option<PriorMembership>,
     /// The cluster and the member that the directory belongs to.
     pub(super) own: Option<(u64, MemberId)>,
+    /// What the directory's member has. `None` if it has no readable data, or no other cluster responds.
+    pub(super) history: Option<&'a History>,
+    /// The cluster that the directory records as the successor of its own.
+    pub(super) successor: Option<&'a KnownCluster>,
     pub(super) answers: &'a [SeedResponse],
     pub(super) boot: Option<&'a BootInputs>,
 }
@@ -71,6 +78,8 @@ pub(super) struct DirectoryMarks {
     pub(super) is_recovery_due: bool,
     /// The directory was restored or imported, and its member has never run.
     pub(super) is_unstarted_restore: bool,
+    /// The member was found to have writes that the successor of its cluster lacks.
+    pub(super) holds_writes: bool,
 }
 
 /// The additional inputs under `quorate boot`.
@@ -188,8 +197,15 @@ impl JoinInputs<'_> {
 
     /// Whether `cluster` has been superseded by another cluster.
     fn is_over(&self, cluster: u64) -> bool {
-        self.answers.iter().any(|peer| peer.found.lineage.is_recovered_from(cluster))
+        self.answers.iter().any(|peer| peer.found.replaces(cluster))
             || self.marker().is_some_and(|marker| marker.supersedes(cluster))
+    }
+
+    /// How a superseded directory compares with the cluster that it is to join.
+    pub(super) fn meeting_with_successor(&self) -> Option<Meeting> {
+        let DirectoryState::Superseded { successor_cluster } = self.state else { return None };
+        let peer = used::successor_peer(self, successor_cluster)?;
+        Some(self.history?.weigh(&peer.found.history()))
     }
 
     fn veto(&self) -> Option<Veto> {
@@ -234,6 +250,12 @@ pub(super) enum JoinAction {
     Retire,
     /// Record that this cluster supersedes the member's own, then decide again.
     Supersede(KnownCluster),
+    /// Keep the data in place, because it has writes that this cluster lacks.
+    Hold { successor: u64, meeting: Meeting },
+    /// An operator has chosen this data over the successor, which has reached this revision.
+    RecoverChosen { successor: KnownCluster, revision: i64 },
+    /// The successor has given way: forget it, then decide again.
+    Reinstate,
     /// Give the restored directory this cluster ID, then decide again.
     ChangeCluster(u64),
     /// No member of the superseding cluster responds: keep the data. With `recovers`, all its disks are known to be
@@ -341,6 +363,7 @@ fn enter_cluster(now: &JoinInputs<'_>, found: u64) -> JoinAction {
     if let Some(own) = former_cluster
         && own != found
         && !now.is_over(own)
+        && now.successor.is_none_or(|successor| successor.cluster != found)
     {
         return JoinAction::Refuse { found, own };
     }

@@ -12,7 +12,9 @@ use super::directory::DirectoryState;
 use super::facts::JoinFacts;
 use super::long_wait::{LongWait, STUCK_AFTER};
 use super::policy::{StartMode, StartPolicy};
-use super::{JoinProcedure, JoinProgress, PAUSE_MIN, RestartCause, RoundOutcome, superseded};
+use super::{
+    JoinProcedure, JoinProgress, PAUSE_MIN, RestartCause, RoundOutcome, diverged, superseded,
+};
 use crate::bootstrap::new_cluster::{BootstrapAgreement, InitialClusterBootstrap};
 use crate::bootstrap::start::{StartError, check_may_bootstrap, listed_member_id};
 use crate::bootstrap::start_fault::StartFault;
@@ -41,6 +43,9 @@ impl JoinProcedure<'_> {
         if !matches!(action, JoinAction::AwaitRecoveredCluster { .. } | JoinAction::Foreign(_)) {
             superseded::note_recovered_cluster(&directory, false)?;
         }
+        if let Some(meeting) = facts.situation(self.config).meeting_with_successor() {
+            diverged::note_unshared(&directory, &meeting)?;
+        }
         match action {
             JoinAction::Resume => Ok(RoundOutcome::Done),
             JoinAction::Listen => {
@@ -67,6 +72,19 @@ impl JoinProcedure<'_> {
             JoinAction::Supersede(successor_cluster) => {
                 blocking(|| directory.record_successor(&successor_cluster))?;
                 blocking(|| directory.retire(MembershipStatus::Removed))?;
+                Ok(RoundOutcome::AtOnce)
+            }
+            JoinAction::Hold { successor, meeting } => {
+                Ok(self.hold(facts, successor, &meeting).await)
+            }
+            JoinAction::RecoverChosen { successor, revision } => {
+                self.recover_chosen(directory, &successor, revision).await
+            }
+            JoinAction::Reinstate => {
+                tracing::warn!(
+                    "the cluster that had replaced this member's has given way; resuming"
+                );
+                blocking(|| directory.forget_successor())?;
                 Ok(RoundOutcome::AtOnce)
             }
             JoinAction::ChangeCluster(cluster) => {

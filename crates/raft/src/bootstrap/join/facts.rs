@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use host::task::blocking;
+use lineage::History;
 use storage::{
     Backend, BootRecord, DataDir, Identity, KnownCluster, LogError, MembershipStatus, Note,
     PriorMembership, StoredLog,
@@ -16,6 +17,7 @@ use super::probe::{PROBE_TIMEOUT, SeedFailure, SeedResponse, probe_all};
 use super::{BootSettings, JoinProcedure, RestartCause, RestoreKind};
 use crate::bootstrap::config::Config;
 use crate::bootstrap::new_cluster::BootstrapPolicy;
+use crate::bootstrap::recovery::stored_history;
 use crate::bootstrap::start::{
     StartError, find_own_urls, initial_member_identity, initial_members_of, peers,
 };
@@ -42,7 +44,10 @@ const CONTACT_VALID_FOR: u32 = 5;
 pub(super) struct JoinFacts {
     pub(super) state: DirectoryState,
     marks: DirectoryMarks,
-    identity: Option<Identity>,
+    pub(super) identity: Option<Identity>,
+    /// Read only if another cluster responds.
+    pub(super) history: Option<History>,
+    successor: Option<KnownCluster>,
     may_bootstrap: bool,
     has_seeds: bool,
     past: Option<PriorMembership>,
@@ -65,6 +70,8 @@ impl JoinFacts {
             has_seeds: self.has_seeds,
             past: self.past,
             own: self.identity.map(|identity| (identity.cluster_id, identity.member_id)),
+            history: self.history.as_ref(),
+            successor: self.successor.as_ref(),
             answers: &self.answers,
             boot: self.boot.as_ref(),
         }
@@ -79,8 +86,7 @@ impl JoinFacts {
         let seeds: Vec<_> = seeds.iter().filter_map(|url| PeerAddress::parse(url)).collect();
         self.answers.retain(|SeedResponse { address, found, .. }| {
             seeds.contains(address)
-                || own
-                    .is_some_and(|own| found.cluster == own || found.lineage.is_recovered_from(own))
+                || own.is_some_and(|own| found.cluster == own || found.replaces(own))
         });
     }
 
@@ -129,6 +135,8 @@ impl JoinProcedure<'_> {
             ),
             marks,
             identity,
+            history: None,
+            successor: successor_cluster.clone(),
             may_bootstrap: self.may_bootstrap() && successor_cluster.is_none(),
             has_seeds: false,
             past: blocking(|| directory.past())?,
@@ -181,8 +189,17 @@ impl JoinProcedure<'_> {
                 silent.into_iter().filter(|failure| is_refusal(&failure.error)).collect();
             facts.drop_reused_addresses(&seeds);
         }
+        if let Some(Identity { cluster_id, .. }) = identity
+            && facts
+                .answers
+                .iter()
+                .any(|peer| !peer.found.members.is_empty() && peer.found.cluster != cluster_id)
+        {
+            facts.history = blocking(|| stored_history(directory, cluster_id))?;
+        }
         if let Some((settings, boot)) = self.settings.boot.as_ref().zip(facts.boot.as_mut()) {
-            drop_foreign_peers(&mut facts.answers, boot);
+            let successor = facts.successor.as_ref().map(|successor| successor.cluster);
+            drop_foreign_peers(&mut facts.answers, boot, successor);
             let has_holder = facts.answers.iter().any(SeedResponse::has_data);
             if needs_member_id && !has_holder && !outranks_backups(settings, boot) {
                 ask_backups(settings, config, boot).await;
@@ -199,6 +216,7 @@ impl JoinProcedure<'_> {
             has_lost_log_disk: blocking(|| directory.has_lost_log_disk()),
             is_recovery_due: self.settings.finding == Some(RestartCause::QuorumLost),
             is_unstarted_restore: blocking(|| is_unstarted_restore(directory)),
+            holds_writes: blocking(|| directory.boot_record(BootRecord::Diverged))?.is_some(),
         })
     }
 
@@ -371,10 +389,18 @@ fn former_peers(directory: &DataDir, state: DirectoryState) -> Vec<String> {
 
 /// Drops responses from peers with a different token. The difference may be a typo, so it also prevents a
 /// bootstrap. A rolling update may change the token, so a pod of a StatefulSet keeps the peers of its witness's cluster.
-fn drop_foreign_peers(answers: &mut Vec<SeedResponse>, boot: &mut BootInputs) {
+/// So may a restore, so the members of the recorded `successor` are kept too.
+fn drop_foreign_peers(
+    answers: &mut Vec<SeedResponse>,
+    boot: &mut BootInputs,
+    successor: Option<u64>,
+) {
     let witnessed = boot.memory.marker().map(|marker| marker.cluster.0);
     answers.retain(|answer| {
         if boot.platform.desired_names.is_some() && witnessed == Some(answer.found.cluster) {
+            return true;
+        }
+        if successor == Some(answer.found.cluster) {
             return true;
         }
         let token = answer.presence.as_ref().and_then(|presence| presence.token.as_ref());

@@ -17,6 +17,7 @@ use crate::consensus::Shared;
 use crate::consensus::guard::stop_for_quorum_loss;
 use crate::model::controller_config::ControllerConfig;
 use crate::model::hooks::SeedSource;
+use crate::model::lineage::Lineage;
 use crate::model::marker::{self, HexId, Marker, MarkerError, ProcessIdentity, WITNESS_TIMEOUT};
 use crate::model::owner::tokens_differ;
 use crate::model::participation::Action;
@@ -162,7 +163,7 @@ impl BootMonitor {
             return Ok(());
         }
         let Some(members) = members else { return Ok(()) };
-        let parents = local.machine.membership.read().lineage.parents.clone();
+        let Lineage { parents, record, .. } = local.machine.membership.read().lineage.clone();
         let own = Marker {
             cluster: HexId(local.cluster),
             members,
@@ -171,6 +172,7 @@ impl BootMonitor {
             superseded: parents.into_iter().map(HexId).collect(),
             is_forced: self.is_forced,
             is_quarantined: self.shared.voters_needed().is_some(),
+            lineage: Some(record.ancestry(local.cluster)),
         };
         let next = renewed(own, known.as_ref())?;
         if known.as_ref() != Some(&next) {

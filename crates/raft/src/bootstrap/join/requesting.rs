@@ -267,11 +267,11 @@ mod tests {
     use crate::bootstrap::join::decide::PlainAction;
     use crate::bootstrap::join::policy::StartPolicy;
     use crate::harness::{self, Plan};
+    use crate::model::lineage::Lineage;
     use crate::model::url::PeerAddress;
     use crate::peer::{
         Discovered, DiscoveredMember, DiscoveryServer, DiskState, Presence, Running,
     };
-    use crate::state_machine::Lineage;
 
     /// A member in plain mode may wait long for its peers before it learns that the cluster was recovered. If that
     /// time counted against the wait for DNS, the member could join under a second spelling of its peer URL.
@@ -319,7 +319,14 @@ mod tests {
         let holding = DiskState::Running(running);
         let answer = SeedResponse {
             address: PeerAddress::parse("http://voter:1").expect("a URL"),
-            found: Discovered { cluster: 7, members, removed: vec![], responder: None, lineage },
+            found: Discovered {
+                cluster: 7,
+                members,
+                removed: vec![],
+                responder: None,
+                lineage,
+                history: None,
+            },
             presence: Some(Presence {
                 agent: identity("voter"),
                 token: None,

@@ -86,6 +86,9 @@ impl JoinProcedure<'_> {
         let new_cluster = NewCluster {
             cluster,
             superseded: marker.superseded.iter().map(|id| id.0).collect(),
+            is_requested: is_restore
+                && boot.restore.as_ref().is_some_and(|it| it.offer.is_requested),
+            identity: facts.marker().and_then(|marker| marker.lineage.as_ref()?.identity),
             peer_urls: self.initial_spelling().await,
             revision,
             voters_needed: quorum_size(size.unwrap_or(marker.members.len())),

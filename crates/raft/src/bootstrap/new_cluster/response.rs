@@ -146,9 +146,9 @@ fn read(
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::model::lineage::Lineage;
     use crate::model::types::Peer;
     use crate::peer::{DiscoveredMember, Responder};
-    use crate::state_machine::Lineage;
 
     const OWN: InitialMemberIdentity =
         InitialMemberIdentity { cluster: 0xc, member: 1, incarnation: Incarnation([1; 16]) };
@@ -167,6 +167,7 @@ mod tests {
             responder: responder
                 .map(|(member, bootstrap_status)| Responder { member, bootstrap_status }),
             lineage: Lineage::default(),
+            history: None,
         };
         weigh(&OWN, &[], MemberId(2), &found)
     }
@@ -221,7 +222,8 @@ mod tests {
             let (cluster, peer) = (0xd, Peer::default());
             let lineage = Lineage::default().after(OWN.cluster, [(id, &peer)].into_iter());
             let (members, removed) = (Vec::new(), Vec::new());
-            let found = Discovered { cluster, members, removed, responder: None, lineage };
+            let found =
+                Discovered { cluster, members, removed, responder: None, lineage, history: None };
             weigh(&OWN, &[], MemberId(2), &found)
         };
         assert_eq!(lost(OWN.member), BootstrapResponse::Recovered(0xd));

@@ -4,14 +4,27 @@ use std::io;
 use std::path::Path;
 
 use futures::FutureExt;
+use lineage::HexId;
 use storage::{ArchivedMember, Backend, DataDirError, StoredLog};
 use store::MemberId;
 
 use super::RecoverError;
 use super::rebuild::{apply_log, load, wait};
+use crate::state_machine::{SnapshotLineage, stored_membership};
 
 /// The cache for values. The replay reads few of them.
 const VALUE_BYTES_MAX: u64 = 64 << 20;
+
+/// The cluster of an archived member; `None` if its identity is lost. Blocks.
+///
+/// # Errors
+/// When the database cannot be read.
+pub fn archive_lineage(archive: &ArchivedMember) -> Result<Option<SnapshotLineage>, RecoverError> {
+    let Some(cluster_id) = archive.cluster_id.map(HexId) else { return Ok(None) };
+    let stored = Backend::look(&archive.database)?.unwrap_or_default();
+    let record = stored_membership(stored.membership)?.lineage.record.lasting();
+    Ok(Some(SnapshotLineage { cluster_id, record }))
+}
 
 /// Copies the archive's database to the empty directory `copy`, and applies every entry of its raft log, as a recovery
 /// does. The archive is not changed. Blocks.
@@ -33,7 +46,7 @@ pub fn replay_archive(archive: &ArchivedMember, copy: &Path) -> Result<(), Recov
         let path = archive.database.clone();
         return Err(DataDirError::DatabaseBehind { path, purged, held }.into());
     }
-    apply_log(&log, held, &machine)
+    apply_log(&log, held, u64::MAX, &machine)
         .now_or_never()
         .expect("applying yields only in a simulation")?;
     wait(|done| {

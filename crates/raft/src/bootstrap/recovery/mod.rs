@@ -15,7 +15,7 @@
 //! - [`mod@first_start`]: keeps a directory that was built offline from starting a second cluster.
 //! - [`mod@first_term`]: keeps the term of a cluster ID from falling.
 //! - [`mod@forced`]: etcd's flag.
-//! - [`mod@archived`]: reads the data that a recovery has left behind.
+//! - [`mod@archived`], [`mod@unshared`]: read the data that a recovery has left behind.
 //!
 //! Every entry in the survivor's log is kept, committed or not. An acknowledged entry is on a majority of the
 //! disks, and only the other members could tell which entries those are. An unacknowledged entry belongs to a
@@ -32,13 +32,14 @@ mod rebuild;
 pub(crate) mod revision_jump;
 mod survey;
 mod survivor;
+mod unshared;
 
 use std::io;
 use std::path::PathBuf;
 
 use thiserror::Error;
 
-pub use archived::replay_archive;
+pub use archived::{archive_lineage, replay_archive};
 pub(crate) use first_start::{check_parent, quarantine_minority};
 pub(crate) use first_term::save_first_vote;
 pub(crate) use forced::{become_only_member, check_lost};
@@ -49,6 +50,8 @@ pub(crate) use rebuild::{NewCluster, is_placeholder};
 pub use rebuild::{Recovered, finish_interrupted};
 pub use revision_jump::REVISIONS_SKIPPED;
 pub use survivor::{Survivor, SurvivorSummary};
+pub(crate) use unshared::stored_history;
+pub use unshared::{LostKeys, lost_keys};
 
 /// Why a data directory cannot be recovered. Each variant displays as one line for the operator.
 #[derive(Debug, Error)]

@@ -13,7 +13,7 @@ use crate::bootstrap::config::Config;
 use crate::model::member_info::{MemberInfo, listed};
 use crate::model::types::StoredMembership;
 use crate::model::url::PeerAddress;
-use crate::peer::{Dialer, Discovered, discover_at, is_refusal, successor_at};
+use crate::peer::{Dialer, Discovered, discover_at, is_refusal, other_cluster_at};
 
 /// How long one member may take at all of its addresses.
 const ANSWER_MAX: Duration = Duration::from_secs(5);
@@ -88,8 +88,10 @@ async fn ask(dialer: &Dialer, member: &MemberInfo, cluster: u64, own: u64) -> Pe
                 testimony => return testimony,
             },
             Err(error) if is_refusal(&error) => {
-                if let Some(successor) = successor_at(dialer, &address, cluster).await {
-                    return PeerStatus::RecoveredAs(successor);
+                if let Some(other) = other_cluster_at(dialer, &address, cluster).await
+                    && other.replaces(cluster)
+                {
+                    return PeerStatus::RecoveredAs(other.cluster);
                 }
                 silence = format!("rejects this member: {error}");
             }
@@ -100,7 +102,7 @@ async fn ask(dialer: &Dialer, member: &MemberInfo, cluster: u64, own: u64) -> Pe
 }
 
 fn weigh(found: &Discovered, asked: u64, cluster: u64, own: u64) -> PeerStatus {
-    if found.lineage.is_recovered_from(cluster) {
+    if found.replaces(cluster) {
         return PeerStatus::RecoveredAs(found.cluster);
     }
     if found.cluster != cluster {
@@ -156,8 +158,8 @@ mod tests {
     use store::MemberId;
 
     use super::*;
+    use crate::model::lineage::Lineage;
     use crate::model::types::{Membership, Peer};
-    use crate::state_machine::Lineage;
 
     /// Member 1 is the survivor; `says` are the others from 2 on: `r`uns, is `s`ilent.
     fn judged(voters: &[&[u64]], says: &str) -> QuorumAssessment {
@@ -202,6 +204,7 @@ mod tests {
             removed: Vec::new(),
             responder: None,
             lineage: Lineage::default(),
+            history: None,
         };
         let weighed = |found: &Discovered| weigh(found, 2, 7, 1);
         assert_eq!(weighed(&found), PeerStatus::Runs);

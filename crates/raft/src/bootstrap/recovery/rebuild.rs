@@ -8,6 +8,7 @@ use std::sync::Arc;
 use api::Error;
 use bytes::Bytes;
 use futures::stream;
+use lineage::{End, HexId};
 use openraft::EntryPayload;
 use rand::RngExt;
 use storage::{
@@ -55,6 +56,10 @@ pub(crate) struct NewCluster {
     pub(crate) cluster: u64,
     /// The clusters whose members must join this one, oldest first.
     pub(crate) superseded: Vec<u64>,
+    /// An operator has asked for the restore, so the cluster also replaces the one that the data came from.
+    pub(crate) is_requested: bool,
+    /// The identity that the witness records, for data that has none.
+    pub(crate) identity: Option<HexId>,
     /// The URLs at which the other members reach the first one.
     pub(crate) peer_urls: Vec<String>,
     /// The first revision. All history before it is compacted.
@@ -81,9 +86,13 @@ impl NewCluster {
         let log_dir = config.disk.log_dir.as_deref();
         let made = directory.begin_first_member(self.cluster, own, log_dir)?;
         let machine = load(&made.database_directory(), own, config.store.clone())?;
-        for parent in self.superseded {
-            let mut known = machine.membership.write();
-            known.lineage = known.lineage.after(parent, std::iter::empty());
+        {
+            let lineage = &mut machine.membership.write().lineage;
+            for parent in self.superseded {
+                *lineage = lineage.after(parent, std::iter::empty());
+            }
+            lineage.record.is_replacement |= self.is_requested;
+            lineage.record.identity = lineage.record.identity.or(self.identity);
         }
         let (peer, last) =
             (Peer { peer_urls: self.peer_urls, ..Peer::default() }, restored.position);
@@ -139,8 +148,11 @@ impl Survivor {
         let peer_urls = others.filter_map(|(_, peer)| peer.peer_urls.first().cloned()).collect();
         let made = self.directory.begin_replacement(cluster, peer_urls)?;
         let machine = load(&made.database_directory(), MemberId(own), store)?;
-        apply_log(&self.log, self.database.position, &machine).await?;
-        self.supersede(&machine)?;
+        let committed_end = self.log.state().committed.map_or(0, |position| position.index + 1);
+        apply_log(&self.log, self.database.position, committed_end, &machine).await?;
+        let committed = machine.mark();
+        apply_log(&self.log, machine.applied().map(to_position), u64::MAX, &machine).await?;
+        self.supersede(&machine, End { last: machine.mark(), committed })?;
         let peer = self.membership.stored.get_node(&own).cloned().unwrap_or_default();
         let last = make_only_member(&machine, &made, peer, self.next_term(), self.last()).await?;
         let last_revision = machine.store.current_revision();
@@ -183,7 +195,7 @@ impl Survivor {
     }
 
     /// Records the old cluster and its other members in the lineage.
-    fn supersede(&self, machine: &MachineState) -> Result<(), RecoverError> {
+    fn supersede(&self, machine: &MachineState, end: End) -> Result<(), RecoverError> {
         let own = self.identity.member_id.0;
         let successor_cluster = self.directory.successor_cluster()?;
         let mut known = machine.membership.write();
@@ -191,6 +203,7 @@ impl Survivor {
         known.operation = None;
         let stored = known.stored.clone();
         let lost = stored.nodes().filter(|(id, _)| **id != own).map(|(id, peer)| (*id, peer));
+        known.lineage.record = known.lineage.record.descendant(self.identity.cluster_id, end);
         known.lineage = known.lineage.after(self.identity.cluster_id, lost);
         // The cluster of an earlier recovery was lost. Supersede it too, so that its remaining members stop.
         if let Some(successor_cluster) = successor_cluster {
@@ -207,15 +220,16 @@ impl Survivor {
     }
 }
 
-/// Applies every entry of `log` after `applied`, the position of the database.
+/// Applies the entries of `log` after `applied`, the position of the database, and before the index `end`.
 pub(super) async fn apply_log(
     log: &StoredLog,
     applied: Option<LogPosition>,
+    end: u64,
     machine: &MachineState,
 ) -> Result<(), RecoverError> {
     let mut next = applied.map_or(0, |position| position.index + 1);
-    loop {
-        let records = log.read(next, u64::MAX, READ_BYTES_MAX)?;
+    while next < end {
+        let records = log.read(next, end, READ_BYTES_MAX)?;
         let (Some(first), Some(last)) = (records.first(), records.last()) else {
             return Ok(());
         };
@@ -229,6 +243,7 @@ pub(super) async fn apply_log(
         let entries = entries.into_iter().map(|entry| Ok((entry, None)));
         machine.apply_all(stream::iter(entries)).await?;
     }
+    Ok(())
 }
 
 /// Opens the database of member `own` in `directory`, creating it if there is none.

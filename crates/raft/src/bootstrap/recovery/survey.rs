@@ -121,7 +121,7 @@ fn not_running(response: &Response, cluster: u64) -> MemberCondition {
         Ok(response) => response,
         Err(error) => return MemberCondition::Unreachable(error.to_string()),
     };
-    if found.lineage.is_recovered_from(cluster) {
+    if found.replaces(cluster) {
         return MemberCondition::Recovered(found.cluster);
     }
     // An empty process reports cluster 0.

@@ -16,7 +16,7 @@ use crate::backend::schema::digest::{Baseline, Digests};
 use crate::backend::schema::migration::Migration;
 use crate::backend::schema::table::Table;
 use crate::backend::schema::tables::Tables;
-use crate::backend::schema::{self, v2};
+use crate::backend::schema::{self, auth, v2};
 use crate::position::LogPosition;
 
 /// The revision of a database that records none.
@@ -33,6 +33,8 @@ pub struct StoredState {
     pub revision: i64,
     /// The index of the last v2 write, or 0.
     pub v2_index: u64,
+    /// The revision of the users and roles.
+    pub auth_revision: u64,
     /// The attributes that the members have published.
     pub members: Vec<MemberAttributes>,
     /// The size of the database files.
@@ -49,9 +51,12 @@ impl Backend {
         files::check(directory)?;
         let Some((_, path)) = files::current_state(directory)? else { return Ok(None) };
         let at = |error| BackendError::sqlite_read("reading", &path, &error);
+        let has_wal = wal_path(&path).exists();
         let connection = schema::open_reader(&path)?;
-        // A normal close would checkpoint the write-ahead file, which changes the database.
-        connection.set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, true).map_err(at)?;
+        // A normal close would checkpoint an existing write-ahead file, and deletes one that this reader has created.
+        connection
+            .set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, has_wal)
+            .map_err(at)?;
         let bytes =
             [path.clone(), wal_path(&path)].into_iter().filter_map(|path| fs::metadata(path).ok());
         let bytes = bytes.map(|found| found.len()).sum();
@@ -115,6 +120,7 @@ fn read(connection: &Connection, bytes: u64) -> rusqlite::Result<StoredState> {
     let membership: Option<Vec<u8>> = schema::meta(connection, schema::META_MEMBERSHIP)?;
     Ok(StoredState {
         v2_index: v2::index(connection)?.0,
+        auth_revision: auth::standing(connection)?.1.unwrap_or(store.auth().revision()),
         position: schema::position(connection)?,
         membership: membership.map(Bytes::from),
         revision: store.current_revision(),

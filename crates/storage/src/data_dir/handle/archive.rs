@@ -35,6 +35,8 @@ pub struct ArchivedMember {
     pub database: PathBuf,
     /// The directory of the raft log.
     pub log: PathBuf,
+    /// `None` if the identity file cannot be read.
+    pub cluster_id: Option<u64>,
 }
 
 impl ArchivedMember {
@@ -45,7 +47,13 @@ impl ArchivedMember {
         if !path.is_dir() || !has_archive_name {
             return None;
         }
-        Some(Self { database: path.join(DATABASE), log: path.join(LOG) })
+        Some(Self::of_member(path))
+    }
+
+    pub(super) fn of_member(path: &Path) -> Self {
+        let identity = MemberFiles::at(path).identity().ok().flatten();
+        let cluster_id = identity.map(|identity| identity.cluster_id);
+        Self { database: path.join(DATABASE), log: path.join(LOG), cluster_id }
     }
 }
 

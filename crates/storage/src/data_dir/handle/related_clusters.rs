@@ -5,13 +5,16 @@
 //! - The parent is the cluster that this member was recovered from. Until this member's first start, the parent's
 //!   other members may come back and form a quorum without it.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use super::DataDir;
+use super::archive::ArchivedMember;
 use crate::data_dir::error::DataDirError;
-use crate::data_dir::sealed;
-use crate::data_dir::state::{KnownCluster, MemberFiles, Relation};
+use crate::data_dir::identity::{Identity, MembershipStatus};
+use crate::data_dir::names::MEMBER;
+use crate::data_dir::state::{BootRecord, KnownCluster, MemberFiles, Relation};
 use crate::data_dir::switch::Switch;
+use crate::data_dir::{layout, sealed};
 
 impl DataDir {
     /// Durably records that `successor_cluster` supersedes this directory's cluster, or the one that it was going to bootstrap.
@@ -21,6 +24,44 @@ impl DataDir {
     pub fn record_successor(&self, successor_cluster: &KnownCluster) -> Result<(), DataDirError> {
         self.files().write_related_cluster(Relation::Successor, successor_cluster)?;
         sealed::sync_directory(&self.path)
+    }
+
+    /// Makes the member's directory usable again, after its successor has given way.
+    ///
+    /// # Errors
+    /// When that cannot be written.
+    pub fn forget_successor(&self) -> Result<(), DataDirError> {
+        if self.boot_record(BootRecord::Diverged)?.is_some() {
+            self.set_boot_record(BootRecord::Diverged, None)?;
+        }
+        let is_rolled_back = self.boot_record(BootRecord::RolledBack)?.is_some();
+        if let Some(identity) = self.identity.lock().as_mut()
+            && !is_rolled_back
+        {
+            let reinstated = Identity { standing: MembershipStatus::Member, ..*identity };
+            self.update_identity(identity, reinstated)?;
+        }
+        self.files().remove_related_cluster(Relation::Successor)
+    }
+
+    /// The current member of a data directory, or else its newest archive, that has [`BootRecord::Diverged`]: its
+    /// directory, its files and the recorded revision. Takes no lock, because no process writes to such a member.
+    ///
+    /// # Errors
+    /// When the directory or a record cannot be read.
+    pub fn diverged_member(
+        path: &Path,
+    ) -> Result<Option<(PathBuf, ArchivedMember, i64)>, DataDirError> {
+        let mut members = layout::archives(path)?;
+        members.push(path.join(MEMBER));
+        for member in members.into_iter().rev() {
+            let line = MemberFiles::at(&member).boot_record(BootRecord::Diverged)?;
+            if let Some(revision) = line.and_then(|line| line.parse().ok()) {
+                let files = ArchivedMember::of_member(&member);
+                return Ok(Some((member, files, revision)));
+            }
+        }
+        Ok(None)
     }
 
     /// The cluster that supersedes this directory's, until that cluster has granted it a membership.
@@ -70,7 +111,6 @@ mod tests {
     use store::MemberId;
 
     use super::*;
-    use crate::data_dir::MembershipStatus;
 
     #[test]
     fn successor_cluster_is_remembered_until_the_member_joins_it() {

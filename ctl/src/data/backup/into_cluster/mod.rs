@@ -16,6 +16,7 @@ use backup::stores::{Download, Downloaded, Entry, Error};
 use backup::{BackupFile, KeyHistory, PointInTime, progress};
 use bytes::Bytes;
 use client::details::DetailsRequest;
+use lineage::{Ancestry, Relation};
 
 pub use flags::{IntoClusterFlags, Options};
 
@@ -49,13 +50,15 @@ pub async fn run(
     // A wrong endpoint, user or cluster is reported before the download, which may be long.
     let cluster_id = ClusterState::read(&session, &options.prefix).await?.id;
     let catalog = download.store.catalog().await?;
-    let expected = download.selection.candidates(&catalog).ok().map(|all| all[0].line.cluster);
-    if let Some(origin) = expected {
-        check_origin(&session, options, cluster_id, origin).await?;
+    let expected = download.selection.candidates(&catalog).ok().map(|all| all[0].line);
+    if let Some(line) = expected {
+        let origin = download.store.lineage_of(&catalog, line).await?;
+        check_origin(&session, options, cluster_id, &origin).await?;
     }
     let (wanted, Downloaded { last, mut full, mut increments }) = download.best(&catalog).await?;
-    if expected != Some(last.line.cluster) {
-        check_origin(&session, options, cluster_id, last.line.cluster).await?;
+    if expected != Some(last.line) {
+        let origin = download.store.lineage_of(&catalog, last.line).await?;
+        check_origin(&session, options, cluster_id, &origin).await?;
     }
     let lost = report_loss(&last, &wanted);
     let revision = download.selection.revision.unwrap_or(last.revision);
@@ -142,19 +145,29 @@ async fn check_origin(
     session: &Session,
     options: &Options,
     cluster_id: u64,
-    origin: u64,
+    origin: &Ancestry,
 ) -> Result<(), Failure> {
-    if origin == cluster_id || options.allows_other_cluster {
+    if options.allows_other_cluster {
         return Ok(());
     }
     let details = session.ask(&DetailsRequest::ASK).await.ok().and_then(|it| it.message.details);
-    if details.is_some_and(|details| details.parents.contains(&origin)) {
-        return Ok(());
-    }
-    let text = format!(
-        "the backup is of cluster {origin:x}, but the endpoints belong to cluster {cluster_id:x}; check --from and \
-         --endpoints, or pass --allow-other-cluster (a restored cluster has a new ID)"
-    );
+    let details = details.unwrap_or_default();
+    let own = serde_json::from_str(&details.lineage_json);
+    let own = own.unwrap_or_else(|_| Ancestry::of_ids(cluster_id, &details.parents));
+    let origin_id = origin.cluster_id.0;
+    let text = match origin.relation_to(&own) {
+        Relation::Same => return Ok(()),
+        // A restored cluster may be a copy for tests, beside its original.
+        Relation::Ancestor if details.parents.contains(&origin_id) => return Ok(()),
+        _ if origin_id == cluster_id => format!(
+            "the backup is of another cluster that also has the ID {cluster_id:x}; check --from and --endpoints, or \
+             pass --allow-other-cluster"
+        ),
+        _ => format!(
+            "the backup is of cluster {origin_id:x}, but the endpoints belong to cluster {cluster_id:x}; check --from and \
+             --endpoints, or pass --allow-other-cluster (a restored cluster has a new ID)"
+        ),
+    };
     if !options.is_dry_run {
         return Err(Failure::Other(text));
     }

@@ -202,6 +202,12 @@ impl MemberFacts {
         if serves { Some(status) } else { None }
     }
 
+    /// What the member says about writes that await an operator's choice.
+    pub fn conflict(&self) -> Option<&str> {
+        let wait = self.status.as_ref()?.waits.iter().find(|wait| wait.is_conflict())?;
+        Some(&wait.message)
+    }
+
     pub fn is_stopped(&self) -> bool {
         self.status.is_none() && self.service.is_stopped()
     }

@@ -203,7 +203,7 @@ async fn finish(executor: &mut Executor<'_>) -> Result<(), Failure> {
     }
     let status = waits::for_member(&source.remote, Goal::Restored, wait).await?;
     executor.deployment.state.restore = None;
-    executor.deployment.state.cluster_id = status.cluster_id;
+    executor.deployment.state.note_cluster(&status);
     generation::publish_state(executor.deployment, survey).await?;
     for report in survey.wanted() {
         waits::for_member(&report.remote, Goal::Serving, wait).await?;

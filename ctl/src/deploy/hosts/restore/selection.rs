@@ -12,7 +12,7 @@ use crate::model::failure::Failure;
 pub struct Selection {
     /// Restore the backup with this ID
     #[arg(long, value_name = "id", conflicts_with_all = ["revision", "time"])]
-    id: Option<String>,
+    pub id: Option<String>,
     /// Restore the state at exactly this revision
     #[arg(long, value_name = "number", conflicts_with = "time")]
     revision: Option<u64>,
@@ -32,6 +32,7 @@ pub struct Offer {
     is_covered: bool,
     time_ms: i64,
     pub cluster_id: String,
+    pub line: u64,
 }
 
 impl Selection {
@@ -50,8 +51,8 @@ impl Selection {
         }
         let is_covered =
             backups.iter().any(|backup| backup.line == newest.line && backup.revision <= revision);
-        let cluster_id = newest.cluster_id.clone();
-        Ok(Some(Offer { revision, is_covered, time_ms: time_ms(&newest.time)?, cluster_id }))
+        let (cluster_id, line) = (newest.cluster_id.clone(), newest.line);
+        Ok(Some(Offer { revision, is_covered, time_ms: time_ms(&newest.time)?, cluster_id, line }))
     }
 
     fn admits(&self, backup: &Backup) -> Result<bool, Failure> {

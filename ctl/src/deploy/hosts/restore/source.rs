@@ -8,14 +8,23 @@ use super::selection::{Offer, Selection};
 use crate::deploy::hosts::console::{failure, say, warn};
 use crate::deploy::hosts::deployment::Deployment;
 use crate::deploy::hosts::new_file::credentials_of_shell;
+use crate::deploy::hosts::own_backups::{Kinship, OwnCluster};
 use crate::deploy::hosts::remote::backups::{Backup, Store};
 use crate::deploy::hosts::remote::package::Programs;
 use crate::deploy::hosts::survey::{Report, Survey};
 use crate::deploy::tls::files;
 use crate::model::failure::Failure;
 
-const BACKUP_FLAGS: [&str; 7] =
-    ["id", "revision", "time", "line", "identity_file", "from", "from_host"];
+const BACKUP_FLAGS: [&str; 8] =
+    ["id", "revision", "time", "line", "identity_file", "from", "from_host", "allow_other_cluster"];
+
+/// What one host would restore.
+struct HostOffer<'a> {
+    report: &'a Report,
+    offer: Offer,
+    /// Keeps `backup export` from the backups of other clusters in the same store.
+    scope_flag: Option<String>,
+}
 
 /// Which data to restore. By default the newest backup.
 #[derive(Args, Debug)]
@@ -37,6 +46,9 @@ pub struct Source {
     /// Read the backups on this host; by default on the host that has the best match
     #[arg(long, value_name = "host")]
     from_host: Option<String>,
+    /// Restore the best match even if it is another cluster's backup
+    #[arg(long)]
+    allow_other_cluster: bool,
 }
 
 impl Source {
@@ -53,14 +65,15 @@ impl Source {
             return Ok((report, format!("revision {revision} from {}", path.display())));
         }
         let store = self.store(deployment, survey)?;
-        let offers = self.offers(survey, &store).await?;
+        let offers = self.offers(deployment, survey, &store).await?;
         let (report, exported) = self.export_best(&offers, &store).await?;
         warn(&exported.warnings);
-        let Backup { revision, time, .. } = exported;
-        Ok((
-            report,
-            format!("revision {revision} from the backup of {time} in {}", store.backups.to),
-        ))
+        let Backup { revision, time, cluster_id, .. } = exported;
+        let (place, host) = (&store.backups.to, report.host());
+        let what = format!(
+            "revision {revision} from the backup of {time} in {place} (cluster {cluster_id}, read on {host})"
+        );
+        Ok((report, what))
     }
 
     fn store(&self, deployment: &Deployment, survey: &Survey) -> Result<Store, Failure> {
@@ -86,9 +99,10 @@ impl Source {
     /// What each host would restore, best first. All hosts see the same bucket.
     async fn offers<'a>(
         &self,
+        deployment: &Deployment,
         survey: &'a Survey,
         store: &Store,
-    ) -> Result<Vec<(&'a Report, Offer)>, Failure> {
+    ) -> Result<Vec<HostOffer<'a>>, Failure> {
         let mut hosts = Vec::from_iter(survey.wanted());
         if let Some(name) = &self.from_host {
             hosts.retain(|report| {
@@ -101,17 +115,31 @@ impl Source {
         if store.backups.directory().is_none() {
             hosts.truncate(1);
         }
-        let mut offers = Vec::new();
+        let mut lists = Vec::new();
         for report in hosts {
             let listed = report.remote.list_backups(Programs::Installed, store).await;
             let backups = listed
                 .map_err(|error| failure(format!("{error}. --from-host reads on another host")))?;
-            if let Some(offer) = self.selection.offer(&backups)? {
-                offers.push((report, offer));
-            }
+            lists.push((report, backups));
         }
-        offers.sort_by(|(_, one), (_, other)| other.cmp(one));
-        let Some((_, best)) = offers.first() else {
+        let is_told =
+            self.allow_other_cluster || self.from.is_some() || self.selection.id.is_some();
+        let own = OwnCluster::of(deployment, survey).filter(|_| !is_told);
+        let mut offers = self.offers_within(&lists, own.as_ref(), Kinship::Own)?;
+        if offers.is_empty() {
+            offers = self.offers_within(&lists, own.as_ref(), Kinship::Possible)?;
+        }
+        if offers.is_empty()
+            && let Some(other) = self.offers_within(&lists, None, Kinship::Unrelated)?.first()
+        {
+            return Err(failure(format!(
+                "the only such backup, on {}, is of cluster {}, which is not related to this one; pass \
+                 --allow-other-cluster to restore it",
+                other.report.host(),
+                other.offer.cluster_id
+            )));
+        }
+        let Some(HostOffer { offer: best, .. }) = offers.first() else {
             return Err(failure(format!(
                 "no host finds such a backup in {}; see quoratectl backup list there. --line selects an earlier \
                  timeline, and --from another store",
@@ -119,7 +147,7 @@ impl Source {
             )));
         };
         if self.selection.line.is_some()
-            && offers.iter().any(|(_, offer)| offer.cluster_id != best.cluster_id)
+            && offers.iter().any(|it| it.offer.cluster_id != best.cluster_id)
         {
             return Err(failure(
                 "the hosts number their timelines differently; name the host of that list with --from-host",
@@ -128,16 +156,41 @@ impl Source {
         Ok(offers)
     }
 
+    /// The offers among the backups that are at least as close to `own` as `farthest`, best first.
+    fn offers_within<'a>(
+        &self,
+        lists: &[(&'a Report, Vec<Backup>)],
+        own: Option<&OwnCluster>,
+        farthest: Kinship,
+    ) -> Result<Vec<HostOffer<'a>>, Failure> {
+        let is_close = |backup: &Backup| own.is_none_or(|own| own.kinship(backup) <= farthest);
+        let mut offers = Vec::new();
+        for &(report, ref backups) in lists {
+            let (close, others): (Vec<_>, Vec<_>) = backups.iter().cloned().partition(is_close);
+            let Some(offer) = self.selection.offer(&close)? else { continue };
+            let scope_flag = if others.is_empty() || self.selection.line.is_some() {
+                None
+            } else if others.iter().any(|other| other.cluster_id == offer.cluster_id) {
+                Some(format!("--line={}", offer.line))
+            } else {
+                Some(format!("--cluster-id={}", offer.cluster_id))
+            };
+            offers.push(HostOffer { report, offer, scope_flag });
+        }
+        offers.sort_by(|one, other| other.offer.cmp(&one.offer));
+        Ok(offers)
+    }
+
     /// An export falls back to an older backup if the best one is damaged. Another host may then do better.
     async fn export_best<'a>(
         &self,
-        offers: &[(&'a Report, Offer)],
+        offers: &[HostOffer<'a>],
         store: &Store,
     ) -> Result<(&'a Report, Backup), Failure> {
-        let promised = offers[0].1.revision;
+        let promised = offers[0].offer.revision;
         let mut best: Option<(&Report, Backup)> = None;
         let mut errors = Vec::new();
-        for &(report, ref offer) in offers {
+        for &HostOffer { report, ref offer, ref scope_flag } in offers {
             let revision_min = match &best {
                 Some((_, exported)) => exported.revision + 1,
                 None => promised,
@@ -146,7 +199,8 @@ impl Source {
                 break;
             }
             say(&format!("{}: read and verify the backup", report.host()));
-            match report.remote.export_backup(store, &self.selection.flags()).await {
+            let flags = [self.selection.flags(), Vec::from_iter(scope_flag.clone())].concat();
+            match report.remote.export_backup(store, &flags).await {
                 Ok(exported) if best.is_none() || exported.revision >= revision_min => {
                     best = Some((report, exported));
                 }

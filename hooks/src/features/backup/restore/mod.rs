@@ -35,8 +35,8 @@ pub use snapshot::restore_snapshot;
 /// How long the member of the new cluster may take to load its database.
 const READY_MAX: Duration = Duration::from_secs(900);
 
-/// Reconciles the data directory with the winning restore. Returns true if the member was stopped, which makes the
-/// facts stale.
+/// Reconciles the data directory with the winning restore. Returns true if the facts are stale, for example because
+/// the member was stopped.
 ///
 /// # Errors
 ///
@@ -50,12 +50,17 @@ pub(crate) fn reconcile(
     let Some(peer) = &facts.peer else { return Ok(false) };
     let data_dir = &run.claim.data.path;
     let is_undone = attempt::conclude(unit, peer, data_dir, stored)?;
-    let Some(restore) = Restore::missing_in(peer, &peer.own) else { return Ok(is_undone) };
-    if DataDir::read(data_dir.clone())?.cluster_id == peer.current_cluster_id() {
+    let Some(restore) = Restore::missing_in(peer, &peer.own) else {
+        return Ok(rebuild::withdraw_rebuild(unit, facts, peer)? || is_undone);
+    };
+    let cluster_id = DataDir::read(data_dir.clone())?.cluster_id;
+    let is_left_to_member =
+        restore.rebuild.is_some_and(|it| Some(it.replaced_cluster_id) == cluster_id);
+    if is_left_to_member || cluster_id == peer.current_cluster_id() {
         return Ok(is_undone);
     }
     stop_member(unit)?;
-    // A running member finds a rebuilt cluster by itself, and may have joined it just now.
+    // A running member may find the new cluster by itself, and may have joined it just now.
     let data = DataDir::read(data_dir.clone())?;
     if data.cluster_id == peer.current_cluster_id() {
         return Ok(true);

@@ -3,6 +3,7 @@
 //! After each mistake the cluster must heal, accept writes and change its membership.
 
 mod disks;
+mod divergence;
 mod fork;
 mod membership;
 mod recovery;
@@ -22,11 +23,14 @@ use crate::server::Server;
 use crate::setup::{Platform, pick};
 use crate::trace;
 
-/// How many mistakes a run has, apart from a fork.
+/// How many mistakes a run has, apart from a fork or a divergence.
 const MISTAKES: [usize; 3] = [1, 2, 2];
 
 /// The share of the clusters of three whose history is forked at the end.
 const FORK_PROBABILITY: f64 = 0.18;
+
+/// The share of the remaining clusters of three in which a member is recovered behind a partition.
+const DIVERGENCE_PROBABILITY: f64 = 0.3;
 
 /// How long a member may take to start and to refuse.
 const REFUSAL_MAX: Duration = Duration::from_secs(30);
@@ -55,6 +59,8 @@ enum Mistake {
     ConfirmCopy,
     /// An old disk starts while the only member with the newest writes is down.
     Fork,
+    /// A member is recovered behind a partition, and clients write to both clusters.
+    RecoverBehindPartition,
 }
 
 pub struct CarelessOperator {
@@ -81,6 +87,10 @@ impl CarelessOperator {
         chosen.dedup();
         if Mistake::Fork.is_possible(simulation) && rand::random_bool(FORK_PROBABILITY) {
             chosen.push(Mistake::Fork);
+        } else if Mistake::RecoverBehindPartition.is_possible(simulation)
+            && rand::random_bool(DIVERGENCE_PROBABILITY)
+        {
+            chosen.push(Mistake::RecoverBehindPartition);
         }
         for mistake in chosen {
             // A member may only now have noticed an earlier fault's damage.
@@ -115,6 +125,7 @@ impl CarelessOperator {
             Mistake::StartOldDisk => self.old_disk.start(simulation),
             Mistake::ConfirmCopy => disks::confirm_copy(simulation),
             Mistake::Fork => fork::fork_history(simulation),
+            Mistake::RecoverBehindPartition => divergence::recover_behind_partition(simulation),
         }
     }
 }
@@ -151,7 +162,7 @@ impl Mistake {
             Self::RestoreFileOnEmptyDisk | Self::StartRestoredDisk | Self::StartOldDisk => {
                 size >= 3 && setup.is_self_healing
             }
-            Self::Fork => size == 3,
+            Self::Fork | Self::RecoverBehindPartition => size == 3,
         }
     }
 }

@@ -108,7 +108,7 @@ pub fn recover_too_soon(simulation: &mut Simulation) -> Result<(), String> {
     Ok(())
 }
 
-fn recover(simulation: &Simulation, id: MachineId) -> Result<(), String> {
+pub fn recover(simulation: &Simulation, id: MachineId) -> Result<(), String> {
     trace::note(format!("operator: recovers {}", simulation.cluster.servers[id].label));
     let outcome = recover_offline(&simulation.cluster, id);
     outcome.map(drop).map_err(|error| format!("quorate recover fails: {error}"))

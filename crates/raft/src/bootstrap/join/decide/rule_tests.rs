@@ -5,9 +5,9 @@ use super::tests::{INITIAL_MEMBER, answer};
 use super::*;
 use crate::bootstrap::join::loss::{LeaderlessMember, LossVerdict};
 use crate::bootstrap::join::space::SpaceNeeded;
+use crate::model::lineage::Lineage;
 use crate::model::marker::{HexId, InitialMember};
 use crate::peer::{BootstrapStatus, DiskState, Presence, Responder, Running};
-use crate::state_machine::Lineage;
 use DirectoryState::{Corrupt, Left, New, Removed, Valid};
 
 pub(super) const CLUSTER: u64 = INITIAL_MEMBER.0;
@@ -96,6 +96,8 @@ pub(super) fn evaluated<T>(
         is_lone: boot.initial_members.len() == 1,
         has_seeds: boot.initial_members.len() > 1,
         past: None,
+        history: None,
+        successor: None,
         own: (state != New).then_some(INITIAL_MEMBER),
         answers,
         boot: Some(&boot),

@@ -1,9 +1,9 @@
 //! Tests for members that have only seeds: no witness, backups or platform.
 
 use super::*;
+use crate::model::lineage::Lineage;
 use crate::model::url::PeerAddress;
 use crate::peer::{Discovered, DiscoveredMember};
-use crate::state_machine::Lineage;
 
 pub(super) const INITIAL_MEMBER: (u64, MemberId) = (0xc, MemberId(1));
 
@@ -18,6 +18,7 @@ pub(super) fn answer(cluster: u64, members: &[(u64, bool)]) -> SeedResponse {
             removed: Vec::new(),
             responder: None,
             lineage: Lineage::default(),
+            history: None,
         },
     }
 }
@@ -34,6 +35,8 @@ fn decided(state: DirectoryState, may_bootstrap: bool, answers: &[SeedResponse])
         is_lone: false,
         has_seeds,
         past: None,
+        history: None,
+        successor: None,
         answers,
     })
 }
@@ -98,6 +101,8 @@ fn peer_without_a_member_list_still_indicates_a_cluster() {
             is_lone,
             has_seeds: true,
             past: None,
+            history: None,
+            successor: None,
             answers: &[answer(cluster, &[])],
         })
     };
@@ -125,6 +130,8 @@ fn previously_used_directory_never_bootstraps() {
                 is_lone: true,
                 has_seeds: false,
                 past: Some(PriorMembership { cluster }),
+                history: None,
+                successor: None,
                 answers,
             })
         };
@@ -153,6 +160,8 @@ fn archived_member_joins_only_its_own_cluster() {
             is_lone: false,
             has_seeds: true,
             past: Some(PriorMembership { cluster: Some(9) }),
+            history: None,
+            successor: None,
             answers,
         })
     };
@@ -178,6 +187,8 @@ fn member_joins_the_recovered_cluster_even_if_the_old_one_runs() {
         is_lone: false,
         has_seeds: true,
         past: Some(PriorMembership { cluster: Some(8) }),
+        history: None,
+        successor: None,
         answers: &answers,
     };
     assert_eq!(decide(&again), JoinAction::JoinRequest { cluster: 9 });
@@ -199,6 +210,8 @@ fn former_member_is_archived_and_one_that_left_stays_out_without_seeds() {
         is_lone: true,
         has_seeds: false,
         past: None,
+        history: None,
+        successor: None,
         answers: &[],
     };
     assert_eq!(decide(&alone), JoinAction::StayOut);

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use health::quorum_size;
+use lineage::{HexId, Outcome};
 use storage::KnownCluster;
 use store::MemberId;
 
@@ -12,6 +13,7 @@ use crate::bootstrap::join::loss::absent_seed;
 use crate::bootstrap::join::probe::SeedResponse;
 use crate::model::marker::ProcessIdentity;
 use crate::model::owner::tokens_differ;
+use crate::model::url::PeerAddress;
 use crate::peer::DiskState;
 
 pub(super) fn of_member(now: &JoinInputs<'_>) -> JoinAction {
@@ -151,7 +153,7 @@ fn of_dismissed(
 
 /// The data stays in place until the recovered cluster grants a membership, because its only member may still fail.
 pub(super) fn of_superseded(now: &JoinInputs<'_>, successor_cluster: u64) -> JoinAction {
-    let Some((cluster, _)) = now.own else { return JoinAction::Archive };
+    let Some((cluster, member)) = now.own else { return JoinAction::Archive };
     if let Some(boot) = now.boot {
         if boot.platform.excludes(&boot.agent.name) {
             return JoinAction::StayOut;
@@ -160,24 +162,62 @@ pub(super) fn of_superseded(now: &JoinInputs<'_>, successor_cluster: u64) -> Joi
             return action;
         }
     }
+    let Some(peer) = successor_peer(now, successor_cluster) else {
+        if has_successor_given_way(now, cluster) {
+            return JoinAction::Reinstate;
+        }
+        let recovers = is_last_copy(now, successor_cluster);
+        return JoinAction::AwaitRecoveredCluster { recovers };
+    };
+    if let Some(meeting) = now.meeting_with_successor()
+        && meeting.outcome != Outcome::Join
+    {
+        if let Some(concession) = peer.found.history().concession
+            && concession.recovering_member == Some(HexId(member.0))
+        {
+            let peer_urls = vec![peer.address.to_string()];
+            let successor = KnownCluster { cluster: peer.found.cluster, peer_urls };
+            return JoinAction::RecoverChosen { successor, revision: concession.revision };
+        }
+        return JoinAction::Hold { successor: peer.found.cluster, meeting };
+    }
+    if !peer.has_quorum() {
+        return no_quorum(now, peer.found.cluster);
+    }
+    JoinAction::JoinRequest { cluster: peer.found.cluster }
+}
+
+/// A member of the newest cluster that has replaced the directory's, preferably one with a quorum.
+pub(super) fn successor_peer<'a>(
+    now: &JoinInputs<'a>,
+    successor_cluster: u64,
+) -> Option<&'a SeedResponse> {
+    let (cluster, _) = now.own?;
     let published =
         now.marker().filter(|marker| marker.supersedes(cluster)).map(|marker| marker.cluster.0);
     let is_successor_cluster = |peer: &&SeedResponse| {
         let found = &peer.found;
         let is_named = found.cluster == successor_cluster || Some(found.cluster) == published;
-        (is_named || found.lineage.is_recovered_from(cluster))
+        (is_named || found.replaces(cluster))
             && !found.members.is_empty()
             && !now.is_over(found.cluster)
     };
-    let successors = now.answers.iter().filter(is_successor_cluster);
-    let Some(peer) = successors.max_by_key(|peer| peer.has_quorum()) else {
-        let recovers = is_last_copy(now, successor_cluster);
-        return JoinAction::AwaitRecoveredCluster { recovers };
+    now.answers.iter().filter(is_successor_cluster).max_by_key(|peer| peer.has_quorum())
+}
+
+/// Whether every address at which the successor was seen now belongs to a member of `cluster` that has a quorum.
+/// A member that holds writes does not wait for that quorum, which may need it.
+fn has_successor_given_way(now: &JoinInputs<'_>, cluster: u64) -> bool {
+    let has_rejoined = |url: &String| {
+        let address = PeerAddress::parse(url);
+        now.answers.iter().any(|peer| {
+            Some(&peer.address) == address.as_ref()
+                && peer.found.cluster == cluster
+                && (peer.has_quorum() || now.marks.holds_writes && peer.running().is_some())
+        })
     };
-    if !peer.has_quorum() {
-        return no_quorum(now, peer.found.cluster);
-    }
-    JoinAction::JoinRequest { cluster: peer.found.cluster }
+    let urls = now.successor.map_or(&[][..], |successor| &successor.peer_urls);
+    !urls.is_empty() && urls.iter().all(has_rejoined) && !now.is_over(cluster)
 }
 
 /// Whether `auto` may recover from superseded data: every member of `successor_cluster` responds and none has data. If there are
@@ -201,14 +241,34 @@ fn is_last_copy(now: &JoinInputs<'_>, successor_cluster: u64) -> bool {
     absent_seed(boot.silent_seed.as_ref(), &boot.platform).is_none()
 }
 
+/// A member of a cluster that has replaced `cluster`, and whether the directory's member goes on beside it.
+fn replacing_peer<'a>(now: &JoinInputs<'a>, cluster: u64) -> Option<(&'a SeedResponse, bool)> {
+    let compared = now.answers.iter().filter_map(|peer| {
+        let Some(history) = now.history else {
+            return peer.found.replaces(cluster).then_some((peer, false));
+        };
+        let other = peer.found.history();
+        if !other.is_replacement && !is_at_initial_member(now, peer) {
+            return None;
+        }
+        let outcome = history.meet(&other)?.outcome;
+        Some((peer, outcome == Outcome::Continue && now.state == DirectoryState::Valid))
+    });
+    compared.min_by_key(|(_, goes_on)| *goes_on)
+}
+
+fn is_at_initial_member(now: &JoinInputs<'_>, peer: &SeedResponse) -> bool {
+    let mut urls =
+        now.boot.iter().flat_map(|boot| &boot.initial_members).flat_map(|it| &it.peer_urls);
+    urls.any(|url| PeerAddress::parse(url).as_ref() == Some(&peer.address))
+}
+
 /// Decides for a member whose cluster has been superseded.
 fn supersede(now: &JoinInputs<'_>, cluster: u64) -> JoinAction {
     if now.state == DirectoryState::Left {
         return JoinAction::Archive;
     }
-    let recovered_peer =
-        now.answers.iter().find(|peer| peer.found.lineage.is_recovered_from(cluster));
-    let answered = recovered_peer.map(|peer| KnownCluster {
+    let answered = replacing_peer(now, cluster).map(|(peer, _)| KnownCluster {
         cluster: peer.found.cluster,
         peer_urls: vec![peer.address.to_string()],
     });
@@ -232,7 +292,8 @@ fn misplaced(now: &JoinInputs<'_>, cluster: u64) -> Option<JoinAction> {
     if let Some(action) = now.boot.and_then(|boot| other_owner(boot, cluster)) {
         return Some(action);
     }
-    if now.is_over(cluster) {
+    let goes_on = replacing_peer(now, cluster).map(|(_, goes_on)| goes_on);
+    if goes_on == Some(false) || now.marker().is_some_and(|marker| marker.supersedes(cluster)) {
         if let Some(action) = repeated_restore::decide(now, cluster) {
             return Some(action);
         }
@@ -240,11 +301,16 @@ fn misplaced(now: &JoinInputs<'_>, cluster: u64) -> Option<JoinAction> {
     }
     let boot = now.boot?;
     let own_cluster_responds = now.answers.iter().any(|peer| peer.found.cluster == cluster);
-    if own_cluster_responds {
+    if own_cluster_responds || goes_on.is_some() {
         return None;
     }
+    // The members of a cluster that this one has replaced stop when they meet it.
+    let is_replaced = |peer: &SeedResponse| {
+        now.history.is_some_and(|history| peer.found.history().meet(history).is_some())
+    };
     // A response alone proves nothing: the address may have been reassigned to an unrelated cluster.
-    let mut live_peers = now.answers.iter().filter(|peer| majority_responds(now, peer));
+    let mut live_peers =
+        now.answers.iter().filter(|peer| majority_responds(now, peer) && !is_replaced(peer));
     let other = live_peers.find(|peer| expects_this_member(now, boot, peer))?;
     Some(JoinAction::Foreign(format!(
         "belongs to cluster {cluster:x}, but the member at {} belongs to cluster {:x}",

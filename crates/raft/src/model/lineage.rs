@@ -1,11 +1,12 @@
-//! The ancestry of a cluster that one member recovered after quorum loss.
+//! The lineage in a cluster's membership state, and its encoding.
 //!
 //! The recovered cluster has a new ID. Its members tell any member of the old cluster about the recovery, and that
 //! member stops. Each former member may rejoin once without being added manually.
 
 use bytes::{Bytes, BytesMut};
+use lineage::{Amendment, History, Record};
 
-use crate::model::codec::{DecodeError, Wire, wire_struct};
+use crate::model::codec::{DecodeError, Wire, wire_json, wire_struct};
 use crate::model::types::{Peer, StoredMembership};
 
 /// Maximum number of parent cluster IDs. The oldest are dropped.
@@ -14,13 +15,15 @@ const PARENTS_MAX: usize = 64;
 /// Maximum number of missing members. A cluster has at most seven voters, plus some learners.
 const MISSING_MAX: usize = 64;
 
-/// The clusters that this one was recovered from. Empty for a bootstrapped cluster.
+/// Where a cluster comes from.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Lineage {
     /// The IDs of the superseded clusters, newest last.
     pub parents: Vec<u64>,
     /// The members of the superseded clusters that have not rejoined.
     pub missing: Vec<MissingMember>,
+    /// Releases before 0.6 have only the fields above.
+    pub record: Record,
 }
 
 /// A member of a parent cluster that has not rejoined.
@@ -42,7 +45,10 @@ impl Lineage {
         let lost = lost.map(|(id, peer)| MissingMember { id, peer_urls: peer.peer_urls.clone() });
         let parents = self.parents.iter().copied().chain([parent]).collect();
         let missing = self.missing.iter().cloned().chain(lost).collect();
-        Self { parents: newest(parents, PARENTS_MAX), missing: newest(missing, MISSING_MAX) }
+        let mut record = self.record.clone();
+        record.replace(parent);
+        let (parents, missing) = (newest(parents, PARENTS_MAX), newest(missing, MISSING_MAX));
+        Self { parents, missing, record }
     }
 
     /// Whether this cluster supersedes `cluster`.
@@ -57,8 +63,15 @@ impl Lineage {
         self.missing.iter().any(is_it)
     }
 
+    /// Encodes even an empty lineage, so that more can follow.
+    pub(crate) fn put_whole(&self, buffer: &mut BytesMut) {
+        self.parents.put(buffer);
+        self.missing.put(buffer);
+        self.record.put(buffer);
+    }
+
     /// Drops the missing members that have rejoined. If one is removed later, it stays out like any removed member.
-    pub(super) fn mark_rejoined(&mut self, members: &StoredMembership) {
+    pub(crate) fn mark_rejoined(&mut self, members: &StoredMembership) {
         let is_there = |missing: &MissingMember| {
             members.nodes().any(|(_, peer)| is_one_of(&missing.peer_urls, &peer.peer_urls))
         };
@@ -80,17 +93,26 @@ wire_struct!(MissingMember { id, peer_urls });
 impl Wire for Lineage {
     fn put(&self, buffer: &mut BytesMut) {
         if *self != Self::default() {
-            self.parents.put(buffer);
-            self.missing.put(buffer);
+            self.put_whole(buffer);
         }
     }
     fn parse(bytes: &mut Bytes) -> Result<Self, DecodeError> {
         if bytes.is_empty() {
             return Ok(Self::default());
         }
-        Ok(Self { parents: Vec::parse(bytes)?, missing: Vec::parse(bytes)? })
+        let (parents, missing) = (Vec::parse(bytes)?, Vec::parse(bytes)?);
+        let record = if bytes.is_empty() {
+            Record::of_earlier_release(&parents)
+        } else {
+            Record::parse(bytes)?
+        };
+        Ok(Self { parents, missing, record })
     }
 }
+
+wire_json!(Record);
+wire_json!(History);
+wire_json!(Amendment);
 
 #[cfg(test)]
 mod tests {

@@ -1,0 +1,176 @@
+//! The record of lineage that is part of a cluster's replicated state.
+
+use serde::{Deserialize, Serialize};
+
+use crate::{Ancestor, Ancestry, End, HexId, History, Mark};
+
+/// The most ancestors and discards in a record. The oldest are dropped.
+const CLUSTERS_MAX: usize = 64;
+
+/// More writes than any cluster has, and exact in JSON.
+const ALL_WRITES: u64 = 1 << 53;
+
+/// What the members of a cluster store about its lineage. The cluster's own ID is not part of it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Record {
+    /// See [`Ancestry::identity`].
+    pub identity: Option<HexId>,
+    /// See [`Ancestry::ancestors`].
+    pub ancestors: Vec<Ancestor>,
+    /// The cluster was begun in place of its ancestors. A directory from `snapshot restore` may be a mere copy.
+    pub is_replacement: bool,
+    /// No leader has begun a term yet, so `first_change` is unknown.
+    pub(crate) awaits_start: bool,
+    pub(crate) first_change: u64,
+    pub(crate) quiet: Option<Quiet>,
+    pub(crate) discards: Vec<Discard>,
+    pub(crate) concession: Option<Concession>,
+}
+
+/// No client has written since `last_write`, as long as the change count is `until`. Only changes that no client has
+/// asked for update this, so it costs an ordinary write nothing.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Quiet {
+    last_write: Mark,
+    until: u64,
+}
+
+/// An operator's decision to give up this many writes of another cluster.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Discard {
+    pub(crate) cluster_id: HexId,
+    pub(crate) writes: u64,
+}
+
+/// A cluster gives way to the older one that it had replaced.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Concession {
+    /// The older cluster.
+    pub cluster_id: HexId,
+    /// Where one of its members is reached.
+    pub peer_urls: Vec<String>,
+    /// The member that recovers the older cluster, by an operator's decision. `None` if that cluster has a quorum and
+    /// the conceding one has no writes.
+    pub recovering_member: Option<HexId>,
+    /// The conceding cluster's revision, which the recovery must exceed.
+    pub revision: i64,
+}
+
+/// A change of the record, as an entry in the raft log.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Amendment {
+    /// Sets the identity.
+    Identify(HexId),
+    /// Keeps this cluster, and gives up writes of another one.
+    Discard {
+        /// The other cluster.
+        cluster_id: HexId,
+        /// A member with more writes than this needs another decision.
+        writes: u64,
+    },
+    /// Gives this cluster up.
+    Concede(Concession),
+}
+
+impl Record {
+    /// The record of a cluster that a release before 0.6 has recovered from `parents`. Such a recovery gives up all
+    /// writes of the lost members.
+    pub fn of_earlier_release(parents: &[u64]) -> Self {
+        let discard = |id: &u64| Discard { cluster_id: HexId(*id), writes: ALL_WRITES };
+        Self {
+            ancestors: Ancestry::of_ids(0, parents).ancestors,
+            is_replacement: !parents.is_empty(),
+            discards: parents.iter().map(discard).collect(),
+            ..Self::default()
+        }
+    }
+
+    /// The record of a new cluster that has the data of this record's cluster, `cluster_id`, up to `end`.
+    #[must_use]
+    pub fn descendant(&self, cluster_id: u64, end: End) -> Self {
+        let mut next = Self { awaits_start: true, ..self.lasting() };
+        next.is_replacement = false;
+        next.add(Ancestor {
+            cluster_id: HexId(cluster_id),
+            identity: self.identity,
+            first_change: if self.awaits_start { end.last.change } else { self.first_change },
+            end: Some(end),
+        });
+        next
+    }
+
+    /// The part that a snapshot file gets. It is the same on all members.
+    #[must_use]
+    pub fn lasting(&self) -> Self {
+        Self { quiet: None, concession: None, ..self.clone() }
+    }
+
+    /// Records that this cluster, which has not started, replaces `cluster_id`, even if it has none of its data.
+    pub fn replace(&mut self, cluster_id: u64) {
+        (self.is_replacement, self.awaits_start) = (true, true);
+        if !self.has_ancestor(cluster_id) {
+            self.add(Ancestor { cluster_id: HexId(cluster_id), ..Ancestor::default() });
+        }
+    }
+
+    /// Whether an ancestor had this ID.
+    pub fn has_ancestor(&self, cluster_id: u64) -> bool {
+        self.ancestors.iter().any(|ancestor| ancestor.cluster_id.0 == cluster_id)
+    }
+
+    fn add(&mut self, ancestor: Ancestor) {
+        self.ancestors.push(ancestor);
+        self.ancestors.drain(..self.ancestors.len().saturating_sub(CLUSTERS_MAX));
+    }
+
+    /// Applies an entry of the raft log.
+    pub fn amend(&mut self, amendment: Amendment) {
+        match amendment {
+            Amendment::Identify(identity) => self.identity = Some(identity),
+            Amendment::Discard { cluster_id, writes } => {
+                self.concession = None;
+                self.discards.push(Discard { cluster_id, writes });
+                self.discards.drain(..self.discards.len().saturating_sub(CLUSTERS_MAX));
+            }
+            Amendment::Concede(concession) => self.concession = Some(concession),
+        }
+    }
+
+    /// Records that no client has written between the states `before` and `after`.
+    pub fn note_quiet(&mut self, before: Mark, after: Mark) {
+        if std::mem::take(&mut self.awaits_start) {
+            self.first_change = before.change;
+        }
+        self.quiet = Some(Quiet { last_write: self.last_write(before), until: after.change });
+    }
+
+    /// The last client write of a member whose state is `now`, or a later point.
+    pub fn last_write(&self, now: Mark) -> Mark {
+        self.quiet.filter(|quiet| quiet.until == now.change).map_or(now, |quiet| quiet.last_write)
+    }
+
+    /// This record, for a cluster with this ID.
+    pub fn ancestry(&self, cluster_id: u64) -> Ancestry {
+        let (identity, ancestors) = (self.identity, self.ancestors.clone());
+        Ancestry { cluster_id: HexId(cluster_id), identity, ancestors }
+    }
+
+    /// What a member of cluster `cluster_id` tells others.
+    pub fn history(&self, cluster_id: u64, last_write: Mark) -> History {
+        let first_change = if self.awaits_start { last_write.change } else { self.first_change };
+        // A write that has overtaken an automatic concession cancels it.
+        let is_valid =
+            |it: &Concession| it.recovering_member.is_some() || last_write.change <= first_change;
+        History {
+            ancestry: self.ancestry(cluster_id),
+            is_replacement: self.is_replacement,
+            first_change,
+            last_write,
+            discards: self.discards.clone(),
+            concession: self.concession.clone().filter(is_valid),
+            may_concede: false,
+        }
+    }
+}

@@ -1,0 +1,55 @@
+//! Keeps the record of lineage up to date, so that it tells a client's last write from later expiries and elections.
+
+use lineage::{History, Mark, change_count};
+use store::v2::Write;
+use store::{Command, Op, Origin};
+
+use super::state::MachineState;
+
+/// Whether the command may change keys, users or roles for a client.
+pub(crate) fn is_client_write(command: &Command) -> bool {
+    match command.op() {
+        Op::Put(_) | Op::DeleteRange(_) | Op::Txn(_) | Op::Auth(_) => true,
+        Op::LeaseRevoke(_) => !matches!(command.origin(), Origin::Member),
+        Op::V2(request) => !matches!(request.write, Write::Expire(_)),
+        Op::Compact(_)
+        | Op::LeaseGrant(_)
+        | Op::LeaseCheckpoint(_)
+        | Op::Alarm(_)
+        | Op::MemberAttributes(_)
+        | Op::ClusterVersion(_)
+        | Op::MembershipRecord(_)
+        | Op::Downgrade(_) => false,
+    }
+}
+
+/// Whether the command is a client's write or an expiry.
+pub(crate) fn may_change_keys(command: &Command) -> bool {
+    is_client_write(command) || matches!(command.op(), Op::LeaseRevoke(_) | Op::V2(_))
+}
+
+impl MachineState {
+    /// Where the applied state ends.
+    pub(crate) fn mark(&self) -> Mark {
+        let (revision, change) = self.store.read(|store| {
+            let revision = store.current_revision();
+            (revision, change_count(revision, store.v2().index().0, store.auth().revision()))
+        });
+        let position = self.applied().map(|id| (id.leader_id.term, id.index));
+        Mark { revision, change, position }
+    }
+
+    /// The history of the applied state. It does not wait for applying, which a full disk can block, and so may count an
+    /// expiry that is being applied as a write.
+    pub(crate) fn history(&self, cluster: u64) -> History {
+        let now = self.mark();
+        let record = &self.membership.read().lineage.record;
+        record.history(cluster, record.last_write(now))
+    }
+
+    /// Records that no client has written since the state was at `before`.
+    pub(super) fn note_quiet(&self, before: Mark) {
+        let after = self.mark();
+        self.membership.write().lineage.record.note_quiet(before, after);
+    }
+}
