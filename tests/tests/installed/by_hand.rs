@@ -69,6 +69,27 @@ pub async fn repair(lab: &Lab, guide: &mut Recipes) {
     run_on_last_two(lab, STOP);
     assert_has(&lab.run_on(HOSTS[0], &guide.take("Recover a stopped")), &["now the only member"]);
     assert_eq!(lab.run_as_root("quoratectl get app/greeting"), GREETING);
+    keep_recovered_cluster(lab, guide).await;
+}
+
+/// The lost hosts return while the recovered one is down, so that both clusters have a write.
+async fn keep_recovered_cluster(lab: &Lab, guide: &mut Recipes) {
+    lab.run_as_root("quoratectl put app/new x");
+    lab.run_on(HOSTS[0], STOP);
+    run_on_last_two(lab, START);
+    lab.until("source tls/root.env; quoratectl put app/old x").await;
+    lab.run_on(HOSTS[0], START);
+    let conflict = |host| format!("ssh root@{host} quorate admin status | grep diverged");
+    lab.until(&conflict(HOSTS[1])).await;
+    let status: Value = serde_json::from_str(&lab.until(&conflict(HOSTS[0])).await).unwrap();
+    let script = guide
+        .take("If the lost members")
+        .replace("CLUSTER", status["cluster_id"].as_str().unwrap());
+    let (list, choose) = script.split_once('\n').unwrap();
+    assert_has(&lab.run_on(HOSTS[1], list), &["app/old"]);
+    assert_has(&lab.run_on(HOSTS[0], choose), &["discarded_writes"]);
+    await_all_voters(lab).await;
+    assert_eq!(lab.run_as_root("quoratectl get app/new app/p --keys-only").trim(), "app/new");
 }
 
 async fn restore(lab: &Lab, guide: &mut Recipes) {
