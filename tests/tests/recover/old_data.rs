@@ -2,9 +2,11 @@
 
 use std::fs;
 
-use quorate_tests::{Cluster, ClusterConfig, Process, Server, eventually_within, pb};
+use quorate_tests::{Cluster, ClusterConfig, Server, pb};
 
-use crate::recover::program::{WAIT_TIMEOUT, lose, put, recover, values, vote, writes};
+use crate::recover::program::{
+    WAIT_TIMEOUT, add_admin_socket, keep_cluster_of, lose, put, recover, values, vote, writes,
+};
 
 const SUPERSEDED: &str = "after a restart this member joins the recovered cluster";
 
@@ -38,9 +40,7 @@ pub async fn members_with_old_data_join_and_form_no_second_cluster(server: Serve
         lose(&mut cluster, member, false);
     }
 
-    let sockets = tempfile::tempdir().unwrap();
-    let socket = format!("--admin-socket={}/admin.sock", sockets.path().display());
-    cluster.members[survivor].flags_mut().extra.push(socket.clone());
+    let socket = add_admin_socket(&mut cluster, survivor);
     cluster.members[survivor].start();
     cluster.members[survivor].ready().await;
     let seeds = format!("--join-seeds={}", cluster.members[survivor].peer_url());
@@ -63,12 +63,7 @@ pub async fn members_with_old_data_join_and_form_no_second_cluster(server: Serve
         cluster.members[member].start();
     }
     // Both clusters have a write, so the old members wait for a choice.
-    let own = client.status(pb::Empty {}).await.unwrap().header.unwrap().cluster_id;
-    let choose = ["admin", &socket, "choose", "--keep", &format!("{own:x}")];
-    eventually_within(WAIT_TIMEOUT, "the conflict is reported", async || {
-        Process::command(&server.path).args(choose).output().unwrap().status.success().then_some(())
-    })
-    .await;
+    keep_cluster_of(&server, &cluster.members[survivor], &socket).await;
     for member in others {
         cluster.members[member].ready_within(WAIT_TIMEOUT).await;
         writes(&cluster.members[member], "back").await;

@@ -58,6 +58,23 @@ pub async fn vote(client: &Client, count: usize) {
     .await;
 }
 
+/// Gives a stopped member an admin socket in the cluster's directory, and returns that flag.
+pub fn add_admin_socket(cluster: &mut Cluster, member: usize) -> String {
+    let flag = format!("--admin-socket={}/admin.sock", cluster.directory().display());
+    cluster.members[member].flags_mut().extra.push(flag.clone());
+    flag
+}
+
+/// Keeps the cluster of `member`, once a member of the older cluster has reported writes to it.
+pub async fn keep_cluster_of(server: &Server, member: &Member, socket_flag: &str) {
+    let own = member.client().status(pb::Empty {}).await.unwrap().header.unwrap().cluster_id;
+    let choose = ["admin", socket_flag, "choose", "--keep", &format!("{own:x}")];
+    eventually_within(WAIT_TIMEOUT, "the conflict is reported", async || {
+        Process::command(&server.path).args(choose).output().unwrap().status.success().then_some(())
+    })
+    .await;
+}
+
 /// Kills a member. `is_destroyed` also deletes its data directory.
 pub fn lose(cluster: &mut Cluster, member: usize, is_destroyed: bool) {
     let member = &mut cluster.members[member];

@@ -6,7 +6,9 @@ use std::time::UNIX_EPOCH;
 
 use quorate_tests::{Cluster, ClusterConfig, Member, Process, Server, eventually, pb};
 
-use crate::recover::program::{WAIT_TIMEOUT, lose, put, recover, said, values, writes};
+use crate::recover::program::{
+    WAIT_TIMEOUT, add_admin_socket, keep_cluster_of, lose, put, recover, said, values, writes,
+};
 
 /// A member that was presumed lost has a newer write than the survivor, and archives it when it returns.
 pub async fn archive_is_restored_with_the_writes_in_its_log(server: Server) {
@@ -17,8 +19,10 @@ pub async fn archive_is_restored_with_the_writes_in_its_log(server: Server) {
     cluster.members[1].client().put(put("k/b", "newer")).await.unwrap();
     lose(&mut cluster, 1, false);
     lose(&mut cluster, 2, true);
+    let socket = add_admin_socket(&mut cluster, 0);
     recover_first(&server, &mut cluster).await;
     cluster.members[1].start();
+    keep_cluster_of(&server, &cluster.members[0], &socket).await;
     cluster.members[1].ready_within(WAIT_TIMEOUT).await;
     assert_eq!(values(&cluster.members[1].client()).await, ["old"]);
 

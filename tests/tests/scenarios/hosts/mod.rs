@@ -40,7 +40,7 @@ pub fn register(list: &mut List) {
     list.note(60, "Only the charm renews certificates; `quorate boot` loads what it is given.");
     cases!(list.run(65), restores::a_restored_member_grows_to_five);
     cases!(list.run(66), restores::an_old_member_stays_out_of_a_restored_cluster);
-    list.note(66, "The old member stays unready until it is given an empty disk.");
+    list.note(66, "The old member keeps its later writes until an operator chooses, or gives it an empty disk.");
     list.cannot_run(69, "agent and store are one process; row 70 kills it");
     register_other_suites(list);
 }

@@ -30,10 +30,11 @@ pub async fn a_restored_member_grows_to_five(kubelet: Kubelet) {
 pub async fn an_old_member_stays_out_of_a_restored_cluster(kubelet: Kubelet) {
     let pods = kubelet.cluster(3).await;
     let (old, restored) = pods.split_last().unwrap();
-    let before = restore(&kubelet, restored).await;
+    restore(&kubelet, restored).await;
     kubelet.start(restored).await;
     serve_past_dead_after(&kubelet, restored).await;
-    assert_eq!(old.header().await.cluster_id, before.cluster_id);
+    // It has the writes after the snapshot.
+    restored[0].logs("histories have diverged").await;
     assert!(!old.is_ready().await && old.members().await.is_none());
 
     old.kill();
