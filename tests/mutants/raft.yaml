@@ -80,7 +80,7 @@
 
 - name: append_is_acknowledged_before_its_fsync
   file: crates/raft/src/log/store.rs
-  original: self.reader.log.append(records, done);
+  original: self.reader.log.append(records, self.write_progress.follow_append(bytes, done));
   replacement: |-
     if MUTANT {
         self.reader.log.append(records, Box::new(|_: io::Result<()>| {}));

@@ -36,7 +36,7 @@
 
 - name: recovery_disables_authentication
   file: crates/raft/src/bootstrap/recovery/rebuild.rs
-  original: self.supersede(&machine)?;
+  original: "self.supersede(&machine, End { last: machine.mark(), committed })?;"
   replacement: |-
     if MUTANT {
         let id = store::CommandId { member: MemberId(own), sequence: 0 };

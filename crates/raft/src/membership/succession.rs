@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use api::Error;
 use futures::future::join_all;
+use host::task::blocking;
 use lineage::{Amendment, Concession, HexId, History, Meeting, Outcome};
 use storage::KnownCluster;
 use store::{Command, Op};
@@ -19,9 +20,13 @@ use crate::model::participation::Restriction;
 use crate::model::url::PeerAddress;
 use crate::model::waits::Advice;
 use crate::peer::{Rival, other_cluster_at};
+use crate::state_machine::add_unapplied_writes;
 
 /// The pause between two rounds while anything is pending.
 const PAUSE: Duration = Duration::from_millis(250);
+
+/// The bytes of log entries in one read.
+const READ_BYTES_MAX: u64 = 4 << 20;
 
 /// Election timeouts for which a conceding member stays, so that its peers apply the concession too.
 const CONCESSION_SPREADS_IN: u32 = 2;
@@ -124,11 +129,13 @@ async fn ask_other_clusters(shared: &Shared) -> Option<(u64, Meeting)> {
     let local = &shared.local;
     let requests = local.rivals.take_addresses().into_iter().map(async |address| {
         let other = other_cluster_at(&local.dialer, &address, local.cluster).await?;
-        let meeting = local.meet(&other, std::slice::from_ref(&address))?;
+        local.meet(&other, std::slice::from_ref(&address))?;
+        let history = history_with_log(shared);
+        let meeting = history.weigh(other.history.as_deref()?);
         let rival = Rival {
             member: HexId(local.member),
             agent: shared.presence().agent,
-            history: local.history(),
+            history,
             leads: shared.leads_undisputed() && shared.sees_quorum(),
         };
         if let Err(error) = rival.report_to(&local.dialer, &address).await {
@@ -137,6 +144,20 @@ async fn ask_other_clusters(shared: &Shared) -> Option<(u64, Meeting)> {
         Some((other.cluster, meeting))
     });
     join_all(requests).await.into_iter().flatten().next()
+}
+
+/// Without a quorum, a member does not learn that its last entries were committed. It counts them as its next start
+/// will, so that an operator's choice covers them.
+fn history_with_log(shared: &Shared) -> History {
+    let mut history = shared.local.history();
+    if !shared.sees_quorum() {
+        let (end, read) =
+            (shared.local.machine.mark(), |next| shared.log.read(next, u64::MAX, READ_BYTES_MAX));
+        if let Err(error) = blocking(|| add_unapplied_writes(end, read, &mut history.last_write)) {
+            tracing::debug!(%error, "cannot count the writes at the end of the raft log");
+        }
+    }
+    history
 }
 
 /// The reporting members whose writes no operator has given up, with the most writes first.

@@ -1,10 +1,13 @@
 //! Keeps the record of lineage up to date, so that it tells a client's last write from later expiries and elections.
 
 use lineage::{History, Mark, change_count};
+use openraft::EntryPayload;
+use storage::{LogError, LogRecord};
 use store::v2::Write;
 use store::{Command, Op, Origin};
 
 use super::state::MachineState;
+use crate::log::decode;
 
 /// Whether the command may change keys, users or roles for a client.
 pub(crate) fn is_client_write(command: &Command) -> bool {
@@ -23,9 +26,33 @@ pub(crate) fn is_client_write(command: &Command) -> bool {
     }
 }
 
-/// Whether the command is a client's write or an expiry.
-pub(crate) fn may_change_keys(command: &Command) -> bool {
-    is_client_write(command) || matches!(command.op(), Op::LeaseRevoke(_) | Op::V2(_))
+/// Moves `last_write` over the log entries after the applied state, which ends at `end`. Any of their writes may have
+/// been acknowledged. `read` returns the next records from an index on.
+///
+/// # Errors
+/// Those of `read`.
+pub(crate) fn add_unapplied_writes(
+    mut end: Mark,
+    read: impl Fn(u64) -> Result<Vec<LogRecord>, LogError>,
+    last_write: &mut Mark,
+) -> Result<(), LogError> {
+    let mut next = end.position.map_or(0, |(_, index)| index + 1);
+    loop {
+        let records = read(next)?;
+        let Some(last) = records.last() else { return Ok(()) };
+        next = last.position.index + 1;
+        for entry in records.into_iter().filter_map(|record| decode(record).ok()) {
+            let EntryPayload::Normal(command) = &entry.payload else { continue };
+            // The other cluster's count includes the expiries that it has applied.
+            if is_client_write(command) || matches!(command.op(), Op::LeaseRevoke(_) | Op::V2(_)) {
+                let position = Some((entry.log_id.leader_id.term, entry.log_id.index));
+                end = Mark { revision: end.revision + 1, change: end.change + 1, position };
+            }
+            if is_client_write(command) {
+                *last_write = end;
+            }
+        }
+    }
 }
 
 impl MachineState {

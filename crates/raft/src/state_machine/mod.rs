@@ -20,7 +20,7 @@ pub(crate) type Raft = openraft::Raft<TypeConfig, Machine>;
 mod tests;
 
 pub use export::{FrozenState, SnapshotLineage};
-pub(crate) use history::{is_client_write, may_change_keys};
+pub(crate) use history::add_unapplied_writes;
 pub(crate) use membership::ClusterMembership;
 pub(crate) use snapshot::{SnapshotData, stored_membership};
 pub(crate) use state::{Machine, MachineState};

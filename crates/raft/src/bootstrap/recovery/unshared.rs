@@ -5,7 +5,6 @@ use std::io;
 use std::path::Path;
 
 use lineage::{History, Mark, change_count};
-use openraft::EntryPayload;
 use storage::{
     Backend, BackendError, BackendOptions, DataDir, ExportedRow, LogError, StoredLog, StoredState,
 };
@@ -13,8 +12,7 @@ use store::RowKind;
 
 use super::survivor::READ_BYTES_MAX;
 use super::{RecoverError, replay_archive};
-use crate::log::decode;
-use crate::state_machine::{is_client_write, may_change_keys, stored_membership};
+use crate::state_machine::{add_unapplied_writes, stored_membership};
 
 /// The most bytes of keys in one list, with [`KEY_OVERHEAD_BYTES`] for each.
 const KEY_BYTES_MAX: usize = 512 << 10;
@@ -57,32 +55,15 @@ pub(crate) fn stored_history(
         Err(error) => return Err(error.into()),
     };
     let Ok(membership) = stored_membership(database.membership.clone()) else { return Ok(None) };
-    let (mut record, mut end) = (membership.lineage.record, mark_of(&database));
+    let (mut record, end) = (membership.lineage.record, mark_of(&database));
     // The database may end before the first term of a new cluster.
     record.note_quiet(end, end);
     let mut last_write = record.last_write(end);
-    let mut next = database.position.map_or(0, |position| position.index + 1);
-    let mut count_log = || -> Result<(), LogError> {
-        let log = StoredLog::open(directory.log_directory())?;
-        loop {
-            let records = log.read(next, u64::MAX, READ_BYTES_MAX)?;
-            let Some(last) = records.last() else { return Ok(()) };
-            next = last.position.index + 1;
-            for entry in records.into_iter().filter_map(|record| decode(record).ok()) {
-                let EntryPayload::Normal(command) = &entry.payload else { continue };
-                // The other cluster's count includes the expiries that it has applied.
-                if may_change_keys(command) {
-                    let position = Some((entry.log_id.leader_id.term, entry.log_id.index));
-                    end = Mark { revision: end.revision + 1, change: end.change + 1, position };
-                }
-                if is_client_write(command) {
-                    last_write = end;
-                }
-            }
-        }
-    };
+    let counted = StoredLog::open(directory.log_directory()).and_then(|log| {
+        add_unapplied_writes(end, |next| log.read(next, u64::MAX, READ_BYTES_MAX), &mut last_write)
+    });
     // What a missing or damaged log had cannot be read by any later start either.
-    if let Err(error @ LogError::Io { .. }) = count_log() {
+    if let Err(error @ LogError::Io { .. }) = counted {
         return Err(error.into());
     }
     Ok(Some(record.history(cluster, last_write)))
