@@ -6,7 +6,7 @@
 
 access:
   quick: [every_*, ours::member_admits_only_permitted_callers]
-  paths: [tests/tests/access, agent/src/member/auth, agent/src/routes, agent/src/roles, crates/store/src/model/auth, crates/store/src/state/auth]
+  paths: [tests/tests/access, agent/src/member/identify/auth, agent/src/routes, agent/src/roles, crates/store/src/model/auth, crates/store/src/state/auth]
 admin:
   quick: [ours::a_lone_member_is_ready_and_leads, ours::three_members_report_live_and_unreachable_peers]
   paths: [tests/tests/admin, agent/src/admin, agent/src/process, crates/health, crates/json-types]

@@ -6,7 +6,7 @@ use std::net::IpAddr;
 use hooks::Unit;
 use hooks::model::error::AgentError;
 use json_types::error_code;
-use json_types::limits::{LimitList, LimitRow};
+use json_types::limits::{LimitChange, LimitList, LimitRow};
 use juju::Parameters;
 
 use crate::outcome::{Failure, Outcome, refused, results};
@@ -54,14 +54,14 @@ pub(crate) fn limit(unit: &Unit, parameters: &Parameters) -> Outcome {
         Request::Set(target, change) => {
             let listed = list()?;
             let (values, is_report_only) = change.applied_to(target.find(&listed)?);
-            agent
+            let LimitChange { no_effect, .. } = agent
                 .set_limit(target.kind, &target.name, &values, is_report_only)
                 .map_err(|error| failure(unit, "set the limit", error))?;
             let parts: Vec<_> = values
                 .iter()
                 .map(|(resource, limit)| format!("{} {limit}", parameter(resource)))
                 .collect();
-            format!("limit set: {} ({})", parts.join(", "), mode(is_report_only))
+            format!("limit set: {} ({})", parts.join(", "), mode(is_report_only, &no_effect))
         }
         Request::Remove(target) => {
             let removal = agent
@@ -178,6 +178,9 @@ fn show(list: &LimitList) -> String {
     if list.is_stale {
         lines.push("no quorum responded, so recent changes may be missing".to_owned());
     }
+    if !list.missing_members.is_empty() {
+        lines.push(format!("the usage on these members is missing: {:?}", list.missing_members));
+    }
     lines.join("\n")
 }
 
@@ -192,7 +195,7 @@ fn line(row: &LimitRow) -> String {
         "{} \"{name}\": {} ({}); last minute: {} slowed, {} refused",
         row.kind,
         values.collect::<Vec<_>>().join(", "),
-        mode(row.report_only),
+        mode(row.report_only, &row.no_effect),
         row.slowed_recently,
         row.refused_recently
     )
@@ -203,8 +206,11 @@ fn parameter(resource: &str) -> String {
     resource.replace("_per_s", "-per-second")
 }
 
-fn mode(is_report_only: bool) -> &'static str {
-    if is_report_only { "report-only" } else { "enforced" }
+fn mode(is_report_only: bool, no_effect: &str) -> String {
+    if !no_effect.is_empty() {
+        return format!("no effect: {no_effect}");
+    }
+    if is_report_only { "report-only" } else { "enforced" }.to_owned()
 }
 
 fn failure(unit: &Unit, what: &str, error: AgentError) -> Failure {

@@ -530,9 +530,9 @@ complete -c quorate -n "__fish_quorate_using_subcommand admin; and __fish_seen_s
 complete -c quorate -n "__fish_quorate_using_subcommand admin; and __fish_seen_subcommand_from limit" -l socket -d 'The member\'s --admin-socket. Default: ETCD_ADMIN_SOCKET, else admin-socket in /etc/quorate/quorate.yaml' -r -F
 complete -c quorate -n "__fish_quorate_using_subcommand admin; and __fish_seen_subcommand_from limit" -l timeout-s -d 'Seconds to wait for the response. The operation may continue after the timeout' -r
 complete -c quorate -n "__fish_quorate_using_subcommand admin; and __fish_seen_subcommand_from limit" -s h -l help -d 'Print help'
-complete -c quorate -n "__fish_quorate_using_subcommand admin; and __fish_seen_subcommand_from limit" -f -a "list" -d 'List the limits with their usage on this member. Needs no quorum'
-complete -c quorate -n "__fish_quorate_using_subcommand admin; and __fish_seen_subcommand_from limit" -f -a "set" -d 'Set a limit, and replace all values that its target had'
-complete -c quorate -n "__fish_quorate_using_subcommand admin; and __fish_seen_subcommand_from limit" -f -a "remove" -d 'Remove a limit'
+complete -c quorate -n "__fish_quorate_using_subcommand admin; and __fish_seen_subcommand_from limit" -f -a "list" -d 'List the limits with their usage on all members. Needs no quorum'
+complete -c quorate -n "__fish_quorate_using_subcommand admin; and __fish_seen_subcommand_from limit" -f -a "set" -d 'Set a limit, and replace all values that its target had. Ends the rollback to 0.5'
+complete -c quorate -n "__fish_quorate_using_subcommand admin; and __fish_seen_subcommand_from limit" -f -a "remove" -d 'Remove a limit. Ends the rollback to 0.5'
 complete -c quorate -n "__fish_quorate_using_subcommand admin; and __fish_seen_subcommand_from disarm" -l socket -d 'The member\'s --admin-socket. Default: ETCD_ADMIN_SOCKET, else admin-socket in /etc/quorate/quorate.yaml' -r -F
 complete -c quorate -n "__fish_quorate_using_subcommand admin; and __fish_seen_subcommand_from disarm" -l timeout-s -d 'Seconds to wait for the response. The operation may continue after the timeout' -r
 complete -c quorate -n "__fish_quorate_using_subcommand admin; and __fish_seen_subcommand_from disarm" -s h -l help -d 'Print help'

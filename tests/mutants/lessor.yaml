@@ -62,27 +62,27 @@
   replacement: if !MUTANT { ORIGINAL }
 
 - name: promotion_revives_a_lease_being_revoked
-  file: agent/src/member/lessor/mod.rs
+  file: agent/src/member/execute/lessor/mod.rs
   original: state.lessor.expire(id, now_ms);
   replacement: if !MUTANT { ORIGINAL }
 
 - name: promotion_forgets_waiting_renewals
-  file: agent/src/member/lessor/mod.rs
+  file: agent/src/member/execute/lessor/mod.rs
   original: state.lessor.renew(id, now_ms);
   replacement: if !MUTANT { ORIGINAL }
 
 - name: grant_does_not_set_the_timer
-  file: agent/src/member/lessor/mod.rs
+  file: agent/src/member/execute/lessor/mod.rs
   original: state.note(end_ms(*ttl_s, now_ms));
   replacement: if !MUTANT { ORIGINAL }
 
 - name: revoked_lease_keeps_its_deadline
-  file: agent/src/member/lessor/mod.rs
+  file: agent/src/member/execute/lessor/mod.rs
   original: state.lessor.removed(*id);
   replacement: if !MUTANT { ORIGINAL }
 
 - name: checkpoint_gives_no_grace_period
-  file: agent/src/member/lessor/checkpoints.rs
+  file: agent/src/member/execute/lessor/checkpoints.rs
   original: left_ms.max(settings.tick_ms() + extend_ms)
   replacement: (if MUTANT { left_ms } else { ORIGINAL })
 

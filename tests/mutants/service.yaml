@@ -7,7 +7,7 @@
   replacement: if MUTANT { return Ok(()); } ORIGINAL
 
 - name: readiness_ignores_the_disks
-  file: agent/src/member/readiness.rs
+  file: agent/src/member/admit/readiness.rs
   original: if condition.is_log_stalled {
   replacement: if MUTANT { return None; } ORIGINAL
 
@@ -17,7 +17,7 @@
   replacement: (ORIGINAL && !MUTANT)
 
 - name: impaired_voter_is_no_finding
-  file: agent/src/member/health/survey.rs
+  file: agent/src/member/status/health/survey.rs
   original: impaired.extend(
   replacement: if MUTANT { return; } ORIGINAL
 

@@ -57,7 +57,7 @@
     (if MUTANT { Node { content, created: before.created, modified: index, expires: new.expires.or(before.expires) } } else { ORIGINAL })
 
 - name: v2_watchers_are_not_told_of_installed_snapshot
-  file: agent/src/member/v2.rs
+  file: agent/src/member/execute/v2.rs
   original: |-
     self.waiters.replaced(store);
   replacement: |-

@@ -77,21 +77,21 @@
   replacement: ORIGINAL - i64::from(MUTANT)
 
 - name: compaction_during_a_turn_is_ignored
-  file: agent/src/member/watch/hub.rs
+  file: agent/src/member/execute/watch/hub.rs
   original: let inline_max =
   replacement: let compacted = if MUTANT { 0 } else { compacted }; ORIGINAL
 
 - name: dropped_rows_cause_no_catch_up
-  file: agent/src/member/watch/hub.rs
+  file: agent/src/member/execute/watch/hub.rs
   original: self.state.lock().resync(current);
   replacement: if !MUTANT { ORIGINAL }
 
 - name: new_watcher_does_not_wake_the_hub
-  file: agent/src/member/watch/hub.rs
+  file: agent/src/member/execute/watch/hub.rs
   original: drop(state);
   replacement: ORIGINAL if MUTANT { return created; }
 
 - name: parked_watchers_are_not_resumed
-  file: agent/src/member/watch/stream.rs
+  file: agent/src/member/execute/watch/stream.rs
   original: self.hub.resume(self.id);
   replacement: if !MUTANT { ORIGINAL }

@@ -9,7 +9,7 @@ use crate::step::root;
 
 /// The crates to check.
 const CRATES: &[LayeredCrate] = &[
-    LayeredCrate::new("agent/src", AGENT),
+    LayeredCrate { nested: &[("member", AGENT_MEMBER)], ..LayeredCrate::new("agent/src", AGENT) },
     LayeredCrate {
         nested: &[("stores", BACKUP_STORES)],
         ..LayeredCrate::new("crates/backup/src", BACKUP)
@@ -65,6 +65,17 @@ const AGENT: &Layers = &[
     (&["cli"], PeerImports::Forbidden),
 ];
 
+const AGENT_MEMBER: &Layers = &[
+    (&["model"], PeerImports::Forbidden),
+    (&["identify"], PeerImports::Forbidden),
+    (&["admit"], PeerImports::Forbidden),
+    (&["execute"], PeerImports::Forbidden),
+    (&["record"], PeerImports::Forbidden),
+    (&["handle"], PeerImports::Forbidden),
+    (&["status"], PeerImports::Forbidden),
+    (&["lifecycle"], PeerImports::Forbidden),
+];
+
 const STORE: &Layers = &[
     (&["model"], PeerImports::Forbidden),
     (&["index"], PeerImports::Forbidden),
@@ -105,6 +116,7 @@ const STORAGE_SCHEMA: &Layers = &[
     (&["tables"], PeerImports::Forbidden),
     (&["meta", "rows"], PeerImports::Forbidden),
     (&["auth", "v2", "lease_checkpoints"], PeerImports::Forbidden),
+    (&["limits"], PeerImports::Forbidden),
     (&["migration", "connection"], PeerImports::Forbidden),
 ];
 

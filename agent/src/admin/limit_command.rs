@@ -5,11 +5,11 @@ use json_types::limits::{RemoveLimitRequest, SetLimitRequest};
 
 #[derive(Subcommand)]
 pub(super) enum LimitCommand {
-    /// List the limits with their usage on this member. Needs no quorum.
+    /// List the limits with their usage on all members. Needs no quorum.
     List,
-    /// Set a limit, and replace all values that its target had.
+    /// Set a limit, and replace all values that its target had. Ends the rollback to 0.5.
     Set(SetLimit),
-    /// Remove a limit.
+    /// Remove a limit. Ends the rollback to 0.5.
     Remove(Target),
 }
 
@@ -18,7 +18,7 @@ pub(super) struct SetLimit {
     #[command(flatten)]
     target: Target,
     /// For a prefix: the size of its live keys and values.
-    #[arg(long, value_name = "bytes")]
+    #[arg(long, value_name = "bytes", value_parser = size::of_flag)]
     bytes: Option<u64>,
     /// For a prefix: its live keys.
     #[arg(long, value_name = "count")]
@@ -27,7 +27,7 @@ pub(super) struct SetLimit {
     #[arg(long, value_name = "count")]
     calls_per_s: Option<u64>,
     /// For a user or address: bytes per second on each member.
-    #[arg(long, value_name = "bytes")]
+    #[arg(long, value_name = "bytes", value_parser = size::of_flag)]
     bytes_per_s: Option<u64>,
     /// For a user or address: open watches on each member.
     #[arg(long, value_name = "count")]

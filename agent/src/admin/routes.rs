@@ -10,9 +10,11 @@ use json_types::error_code;
 use super::calls;
 use super::error::AdminError;
 use super::response::{self, Reply};
-use crate::member::audit::AuditClass;
 use crate::member::lifecycle::Lifecycle;
-use crate::member::request::{Api, ClientIdentity, RequestContext, RequestResult};
+use crate::member::model::audit_event::AuditClass;
+use crate::member::model::identity::{Api, ClientIdentity};
+use crate::member::model::result::RequestResult;
+use crate::member::record::request::RequestContext;
 use transport::rpc::caller::Connection;
 
 /// Longest work on one request; a compaction that waits for its rows may take minutes.

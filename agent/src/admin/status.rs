@@ -16,11 +16,11 @@ use raft::{Operation, Tombstone};
 use store::MemberId;
 
 use crate::member::Member;
-use crate::member::certificates::{Certificates, FileExpiry, now};
-use crate::member::health::advice::{self, Advice};
-use crate::member::health::{self, Survey, SurveyedMember};
+use crate::member::identify::certificates::{Certificates, FileExpiry, now};
 use crate::member::lifecycle::{Lifecycle, State};
-use crate::member::{report, transfers};
+use crate::member::status::health::advice::{self, Advice};
+use crate::member::status::health::{self, Survey, SurveyedMember};
+use crate::member::status::{report, transfers};
 use crate::services::diagnostics;
 
 /// Collects the current status.
@@ -105,7 +105,7 @@ fn of_member(member: &Member, process: Status, survey: &Survey) -> Status {
         tombstones: node.tombstones().into_iter().map(tombstone).collect(),
         alarms: alarms.iter().map(of_alarm).collect(),
         in_use_bytes: member.applied.bytes_in_use(),
-        quota_bytes: member.quota.bytes(),
+        quota_bytes: member.space.quota.bytes(),
         archives: archives(member),
         snapshots: transfers::all_of(member),
         last_backup: member.backup_report().map(|last| LastBackup {

@@ -10,9 +10,9 @@ use store::MemberId;
 use tokio::time::{sleep, timeout};
 
 use crate::member::Member;
-use crate::member::certificates::now;
-use crate::member::last_backup::BackupRecord;
-use crate::member::peer_request::PeerRequest;
+use crate::member::identify::certificates::now;
+use crate::member::model::peer_request::PeerRequest;
+use crate::member::record::last_backup::BackupRecord;
 
 /// Time between exchanges while the record is unchanged, for members that were unreachable.
 const EXCHANGE_EVERY: Duration = Duration::from_secs(30);

@@ -8,8 +8,8 @@ use api::Error;
 use store::{LeaseId, Op};
 
 use crate::member::Member;
-use crate::member::audit::planned_revocations;
-use crate::member::lessor::CheckpointSettings;
+use crate::member::execute::lessor::CheckpointSettings;
+use crate::member::model::write_trail::planned_revocations;
 
 /// Leases revoked by one entry of the log: many that end together make few entries.
 const BATCH_MAX: usize = 1000;

@@ -6,7 +6,8 @@ use std::time::Duration;
 use api::etcdserverpb::alarm_request::AlarmAction;
 use api::etcdserverpb::{AlarmMember, AlarmType};
 
-use crate::member::{Member, quota};
+use crate::member::Member;
+use crate::member::admit::quota;
 
 /// Delay after a failed attempt to clear the alarm.
 const RETRY: Duration = Duration::from_secs(1);
@@ -17,16 +18,16 @@ pub async fn run(member: Arc<Member>) {
     let raised = || member.store.read(|store| store.alarms().contains(&own));
     warn_if_quota_exhausted(&member);
     // Also clear an alarm that this member raised before a restart.
-    member.quota.set_full(raised());
+    member.space.quota.set_full(raised());
     loop {
         member.applied.room.notified().await;
-        let has_room = member.quota.can_clear_alarm(member.applied.bytes_in_use());
-        if !(has_room && member.quota.is_full() && raised()) {
+        let has_room = member.space.quota.can_clear_alarm(member.applied.bytes_in_use());
+        if !(has_room && member.space.quota.is_full() && raised()) {
             continue;
         }
         match quota::propose(&member, AlarmAction::Deactivate).await {
             Ok(()) => {
-                member.quota.set_full(false);
+                member.space.quota.set_full(false);
                 tracing::info!(
                     "cleared the NOSPACE alarm: space is available and writes are accepted again"
                 );
@@ -42,8 +43,8 @@ pub async fn run(member: Arc<Member>) {
 
 /// Warns at startup if the quota is already exhausted, rather than at the first write.
 fn warn_if_quota_exhausted(member: &Member) {
-    let (quota_bytes, in_use_bytes) = (member.quota.bytes(), member.applied.bytes_in_use());
-    if member.quota.would_overflow(in_use_bytes, 1) {
+    let (quota_bytes, in_use_bytes) = (member.space.quota.bytes(), member.applied.bytes_in_use());
+    if member.space.quota.would_overflow(in_use_bytes, 1) {
         tracing::warn!(
             quota_bytes,
             in_use_bytes,

@@ -12,7 +12,7 @@ use store::{AuthOp, Op, PasswordHash};
 
 use crate::config::RootPassword;
 use crate::member::Member;
-use crate::member::auth::passwords::Password;
+use crate::member::identify::auth::passwords::Password;
 
 const CHECK_EVERY: Duration = Duration::from_secs(5);
 const RETRY_PAUSE: Duration = Duration::from_secs(1);

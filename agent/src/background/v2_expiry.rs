@@ -8,7 +8,7 @@ use store::Op;
 use store::v2::{Request, UnixNanos, Write};
 
 use crate::member::Member;
-use crate::member::v2::now;
+use crate::member::execute::v2::now;
 
 /// Maximum keys expired by one log entry; a directory counts as one.
 const BATCH_MAX: u32 = 1000;

@@ -61,7 +61,7 @@ pub use self::types::{
 };
 pub use self::url::{Scheme, Url, UrlError};
 pub use self::usage::usage_error;
-pub use self::value::{boolean, read_count, read_duration};
+pub use self::value::{boolean, read_bytes, read_count, read_duration};
 pub use self::value_error::{IntegerKind, ValueError};
 pub use bounded::text::read as read_text;
 

@@ -97,7 +97,7 @@ fn parsable(flag: &Flag, text: &str) -> Option<&'static str> {
         Kind::Choice(_) if OPEN_CHOICES.contains(&name) => {
             Value::parse(flag.kind, text).is_err().then_some(flag.default)
         }
-        COUNT => match value::whole(text)? {
+        COUNT | Kind::Bytes { min: 0 } => match value::whole(text)? {
             ..0 if SIGNED_COUNTS.contains(&name) => Some("0"),
             // Most counts are unsigned in etcd, and people write the largest one for "no limit".
             number if number > i128::from(i64::MAX) => Some("9223372036854775807"),

@@ -32,6 +32,7 @@ impl Value {
             Kind::Text => Ok(Self::Text(text.to_owned())),
             Kind::Bool => boolean(text).map(Self::Bool),
             Kind::Integer { min, max } => integer(text, min, max, IntegerKind::Plain),
+            Kind::Bytes { min } => bytes(text, min),
             Kind::Milliseconds { min, max } => integer(text, min, max, IntegerKind::Milliseconds),
             Kind::Duration => nanoseconds(text).map(Self::Duration),
             Kind::Urls => Ok(Self::Urls(Url::parse_list(text)?)),
@@ -57,6 +58,15 @@ pub fn boolean(text: &str) -> Result<bool, ValueError> {
 pub(super) fn is_quoted(text: &str) -> bool {
     let inner = |quote: char| text.strip_prefix(quote).and_then(|text| text.strip_suffix(quote));
     inner('"').or_else(|| inner('\'')).is_some()
+}
+
+/// A number without a unit keeps Go's rules.
+fn bytes(text: &str, min: i64) -> Result<Value, ValueError> {
+    if whole(text).is_some() {
+        return integer(text, min, i64::MAX, IntegerKind::Plain);
+    }
+    let bytes = size::parse(text).and_then(|bytes| bytes.try_into().ok());
+    bytes.map(Value::Integer).ok_or(ValueError::NotSize)
 }
 
 fn integer(text: &str, min: i64, max: i64, kind: IntegerKind) -> Result<Value, ValueError> {
@@ -116,6 +126,17 @@ pub fn read_count<T: TryFrom<i128>>(text: &str) -> Result<T, ValueError> {
     T::try_from(number.max(0)).map_err(|_| ValueError::TooLarge)
 }
 
+/// As [`read_count`], and with a unit of size.
+///
+/// # Errors
+/// What was expected.
+pub fn read_bytes(text: &str) -> Result<usize, ValueError> {
+    if whole(text).is_some() {
+        return read_count(text);
+    }
+    size::parse(text).and_then(|bytes| bytes.try_into().ok()).ok_or(ValueError::NotSize)
+}
+
 /// A duration as Go writes it, such as `1h30m`, for the proxies' flags. A negative duration counts as 0.
 ///
 /// # Errors
@@ -153,6 +174,8 @@ mod tests {
     #[test]
     fn accepts_the_values_that_go_accepts() {
         assert_eq!(Value::parse(Kind::Bool, "T"), Ok(Value::Bool(true)));
+        assert_eq!(Value::parse(Kind::Bytes { min: 0 }, "2Gi"), Ok(Value::Integer(2 << 30)));
+        assert_eq!(Value::parse(Kind::Bytes { min: 0 }, "010"), Ok(Value::Integer(8)));
         assert_eq!(Value::parse(SMALL, "0x9"), Ok(Value::Integer(9)));
         assert_eq!(Value::parse(Kind::Duration, "1ms"), Ok(Value::Duration(1_000_000)));
         let words = Value::List(vec!["a".into(), "b".into()]);

@@ -8,6 +8,9 @@ pub enum ValueError {
     /// The text is none of Go's or YAML's words for a boolean.
     #[error("expected true or false")]
     NotBoolean,
+    /// The text is no number of bytes, with or without a unit.
+    #[error("expected a size, such as 8589934592, 500MB or 2Gi")]
+    NotSize,
     /// The text is not a whole number in any notation that etcd accepts.
     #[error("expected {0}")]
     NotInteger(IntegerKind),

@@ -13,8 +13,8 @@ use parking_lot::Mutex;
 use raft::{LeaveError, OperatorWaits, RecoverError, Recovered};
 use tokio::sync::{Notify, mpsc, oneshot, watch};
 
-use crate::member::Member;
-use crate::member::certificates::Certificates;
+use crate::member::handle::Member;
+use crate::member::identify::certificates::Certificates;
 
 /// Maximum number of leave requests queued behind the one in progress.
 const LEAVE_REQUESTS_MAX: usize = 4;

@@ -38,7 +38,7 @@ kinds! {
 }
 
 impl Kind {
-    /// `None` for what concerns the consensus alone.
+    /// `None` for a command that etcd does not have.
     fn of(op: &Op) -> Option<Self> {
         Some(match op {
             Op::Put(_) => Self::Put,
@@ -51,7 +51,7 @@ impl Kind {
             Op::MemberAttributes(_) => Self::ClusterMemberAttrSet,
             Op::ClusterVersion(_) => Self::ClusterVersionSet,
             Op::Downgrade(_) => Self::DowngradeInfoSet,
-            Op::MembershipRecord(_) | Op::LeaseCheckpoint(_) => return None,
+            Op::MembershipRecord(_) | Op::LeaseCheckpoint(_) | Op::Limit(_) => return None,
             Op::V2(request) => match request.write {
                 Write::CreateInOrder(..) => Self::V2Post,
                 Write::Delete(..) | Write::CompareAndDelete(..) => Self::V2Delete,

@@ -8,7 +8,7 @@ use anyhow::Context;
 use tls::AcceptPolicy;
 
 use crate::config::{Url, Urls};
-use crate::member::certificates::Certificates;
+use crate::member::identify::certificates::Certificates;
 use transport::listener::{bind, bind_one_family};
 use transport::socket::Listening;
 use transport::unix_socket::{self, Purpose};

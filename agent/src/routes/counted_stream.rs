@@ -7,7 +7,7 @@ use bytes::Buf;
 use http_body::{Body, Frame as BodyFrame};
 use tonic::{Code, Status};
 
-use crate::member::request::StreamContext;
+use crate::member::record::request::StreamContext;
 use transport::rpc::frame::{Frame, PREFIX_BYTES};
 use transport::rpc::method::Method;
 use transport::rpc::response_body::Frames;

@@ -11,11 +11,13 @@ use bytes::Bytes;
 use http::{Request, Response};
 use hyper::body::Incoming;
 
-use crate::member::auth::{Access, Credentials};
-use crate::member::caller_limits::{self, PacedBody};
-use crate::member::fairness::{CallerId, Turn};
-use crate::member::request::{Api, ClientIdentity, RequestContext, RequestResult, StreamContext};
-use crate::member::{Member, admission, auth as permissions, readiness};
+use crate::member::admit::admission;
+use crate::member::admit::fairness::Turn;
+use crate::member::identify::auth::{Access, Credentials};
+use crate::member::model::identity::{Api, ClientIdentity};
+use crate::member::model::result::RequestResult;
+use crate::member::record::request::{RequestContext, StreamContext};
+use crate::member::{Member, V3Call};
 use crate::metrics::request_stages::{self, Stage};
 use crate::routes::counted_stream::CountedStream;
 use crate::routes::leader_loss::LeaderLoss;
@@ -101,7 +103,7 @@ async fn unary(
     caller: &Caller<'_>,
     mut request: UnaryRequest,
 ) -> Response<Answer> {
-    let mut context = RequestContext::of_call(member, method, caller);
+    let mut context = member.begin_call(method, caller);
     let (outcome, trace) = {
         let clock = context.stage_clock();
         // Passed by reference: a future moved into another takes its size twice there, and is copied on every
@@ -163,21 +165,8 @@ async fn admit(
     raw: &Bytes,
 ) -> Result<Access, Failure> {
     context.received(raw);
-    admission::admit(member, method, metadata::requires_leader(caller.headers)).await?;
-    if method == Method::Range && readiness::is_health_check(raw) {
-        Box::pin(readiness::admit_health_check(member)).await?;
-    }
-    let access = permissions::admit(member, method, caller, &mut context.client).await?;
-    if is_rate_limited(member, method, raw) {
-        Box::pin(caller_limits::admit(member, context)).await?;
-    }
-    request_stages::passed(Stage::Admission);
-    let access = access.with_caller(CallerId::of(&context.client));
+    let access = member.admit(&V3Call { method, caller, message: raw }, context).await?;
     Ok(context.audited(access))
-}
-
-fn is_rate_limited(member: &Member, method: Method, raw: &Bytes) -> bool {
-    caller_limits::exist(member) && !caller_limits::is_exempt(member, method, raw)
 }
 
 /// Handles the message of a unary call, from gRPC or from the JSON gateway.
@@ -231,7 +220,7 @@ async fn respond_rare(
         Method::Compact => kv::compact(member, access, raw).await,
         Method::LeaseGrant | Method::Lock | Method::ElectionCampaign | Method::ElectionProclaim => {
             let call = pin!(respond_granting(member, method, access, raw));
-            caller_limits::with_lease_owner(member, &context.client, call).await
+            member.caller_limits.with_lease_owner(&context.client, call).await
         }
         Method::LeaseRevoke => lease::revoke(member, access, raw).await,
         Method::LeaseTimeToLive => lease::time_to_live(member, access, raw).await,
@@ -329,7 +318,7 @@ pub async fn open(
     caller: &Caller<'_>,
     body: RequestBody,
 ) -> Result<Frames, Failure> {
-    let mut context = RequestContext::of_call(member, method, caller);
+    let mut context = member.begin_call(method, caller);
     let mut leader_loss = LeaderLoss::of(member, method, caller.headers);
     let (opened, trace) = {
         let clock = context.stage_clock();
@@ -339,12 +328,8 @@ pub async fn open(
     context.was_slowed |= trace.was_queued;
     let opened = opened.map_err(|failure| older_clients::adapt(failure, caller.headers));
     context.finish(RequestResult::of(&opened), 0);
-    let mut frames = leader_loss.ends_stream(opened?);
-    if matches!(method, Method::Watch | Method::RangeStream | Method::ElectionObserve) {
-        // Outside `ends_stream`, which takes any pause for the end of a message.
-        frames = Box::pin(PacedBody::responses(member, &context.client, frames));
-    }
-    Ok(Box::pin(CountedStream::new(StreamContext::of(&context), frames)))
+    let frames = leader_loss.ends_stream(opened?);
+    Ok(Box::pin(CountedStream::new(StreamContext::of(&mut context), frames)))
 }
 
 async fn open_admitted(
@@ -354,18 +339,14 @@ async fn open_admitted(
     context: &mut RequestContext<'_>,
     mut body: RequestBody,
 ) -> Result<Frames, Failure> {
-    admission::admit(member, method, metadata::requires_leader(caller.headers)).await?;
-    let access = permissions::admit(member, method, caller, &mut context.client).await?;
-    let access = access.with_caller(CallerId::of(&context.client));
+    let mut message = Bytes::new();
     if method.kind() == Kind::ServerStream {
         // The context needs the size and the keys, and the handler reads the message again.
-        let raw = read_message::read(&mut body, member.limits.message_bytes_max()).await?;
-        context.received(&raw);
-        if is_rate_limited(member, method, &raw) {
-            caller_limits::admit(member, context).await?;
-        }
-        body = RequestBody::Whole(Frame::message(raw).into_bytes());
+        message = read_message::read(&mut body, member.limits.message_bytes_max()).await?;
+        context.received(&message);
+        body = RequestBody::Whole(Frame::message(message.clone()).into_bytes());
     }
+    let access = member.admit(&V3Call { method, caller, message: &message }, context).await?;
     match method {
         Method::RangeStream => kv::range_stream(member, &access, body).await,
         Method::Snapshot => maintenance::snapshot(member, caller, &access, body).await,

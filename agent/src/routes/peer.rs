@@ -12,10 +12,11 @@ use store::{Change, CheckpointChange, MemberId, Op, Outcome, RowKind, SharedStor
 use tokio::sync::watch;
 
 use crate::background::corruption::PeerHasher;
-use crate::member::certificates::now;
-use crate::member::peer_request::PeerRequest;
-use crate::member::report::Report;
-use crate::member::{Member, SharedComponents, version};
+use crate::member::identify::certificates::now;
+use crate::member::model::peer_request::PeerRequest;
+use crate::member::model::version;
+use crate::member::status::report::Report;
+use crate::member::{Member, SharedComponents};
 use crate::services::lease;
 
 /// The agent's implementation of the raft hooks.
@@ -182,6 +183,10 @@ impl Hooks for AgentHooks {
                 PeerRequest::Report => {
                     let member = self.member.get().and_then(Weak::upgrade).ok_or(Error::Stopped)?;
                     Ok(Report::requested(&member, &payload).await.encode())
+                }
+                PeerRequest::LimitUsage => {
+                    let member = self.member.get().and_then(Weak::upgrade).ok_or(Error::Stopped)?;
+                    crate::services::limits::answer_peer(&member, payload)
                 }
                 PeerRequest::LastBackup => {
                     let member = self.member.get().and_then(Weak::upgrade).ok_or(Error::Stopped)?;

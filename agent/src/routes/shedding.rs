@@ -8,7 +8,8 @@ use std::time::Duration;
 use api::Error;
 use http::{HeaderMap, HeaderValue, Response, StatusCode};
 
-use crate::member::{Member, admission};
+use crate::member::Member;
+use crate::member::admit::admission;
 use transport::rpc::caller::{Caller, Connection};
 use transport::rpc::metadata;
 use transport::rpc::method::Method;

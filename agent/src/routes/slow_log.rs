@@ -9,7 +9,8 @@ use std::time::Duration;
 use client::printable;
 
 use crate::member::Member;
-use crate::member::request::{KeyExcerpt, RequestContext, RequestResult};
+use crate::member::model::result::RequestResult;
+use crate::member::record::request::{KeyExcerpt, RequestContext};
 use crate::metrics::request_stages::{Stage, StageTimes};
 
 /// A unary call or v2 request that is over.

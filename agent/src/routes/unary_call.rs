@@ -2,7 +2,8 @@
 
 use super::slow_log::FinishedRequest;
 use crate::member::Member;
-use crate::member::request::{RequestContext, RequestResult};
+use crate::member::model::result::RequestResult;
+use crate::member::record::request::RequestContext;
 use crate::metrics::request_stages::RequestTrace;
 use crate::services::reply::Message;
 use transport::rpc::status::Failure;

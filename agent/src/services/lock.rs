@@ -4,7 +4,7 @@ use api::v3lockpb::{LockRequest, LockResponse, UnlockRequest, UnlockResponse};
 use bytes::Bytes;
 use tonic::Code;
 
-use crate::member::auth::Access;
+use crate::member::identify::auth::Access;
 use crate::member::{Member, decode};
 use crate::services::concurrency::{self, Queue, Waiter};
 use transport::rpc::frame::Frame;

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use api::Error;
 use api::etcdserverpb::ResponseHeader;
+use api::etcdserverpb::WatchCreateRequest;
 use bytes::Bytes;
 use client::audit::KeyAction;
 use http_body_util::BodyExt;
@@ -13,13 +14,15 @@ use store::HistoryError;
 use store::watch::WatchHistory;
 
 use crate::member::Member;
-use crate::member::audit::AuditClass;
-use crate::member::auth::{self, Access, Credentials};
-use crate::member::caller_limits::{self, PacedBody, WatchSlot};
-use crate::member::fairness::CallerId;
-use crate::member::request::{ClientIdentity, KeyExcerpt, RequestContext, RequestResult};
-use crate::member::traffic::WatchedKeys;
-use crate::member::watch::{Guard, Permissions, StorePast, WatchSource};
+use crate::member::admit::caller_limits::{WatchOrigin, WatchSlot};
+use crate::member::execute::watch::{Guard, Permissions, StorePast, WatchSource};
+use crate::member::identify::auth::{self, Access, Credentials};
+use crate::member::model::audit_event::AuditClass;
+use crate::member::model::caller::CallerId;
+use crate::member::model::identity::ClientIdentity;
+use crate::member::model::result::RequestResult;
+use crate::member::record::request::{KeyExcerpt, RequestContext};
+use crate::member::record::traffic::WatchedKeys;
 use transport::rpc::caller::{Caller, Entry};
 use transport::rpc::frame::Frame;
 use transport::rpc::method::Method;
@@ -51,7 +54,7 @@ pub async fn open(
     };
     let guard = Guard::new(Box::new(watching));
     let body = member.metrics.grpc.clone().count_requests(Method::Watch, body);
-    let mut stream = member.watch.open(guard, PacedBody::requests(member, client, body));
+    let mut stream = member.watch.open(guard, body);
     stream.set_caller(member.fairness.clone(), CallerId::of(client));
     // The JSON gateway converts whole messages.
     if caller.entry == Entry::Grpc {
@@ -105,14 +108,16 @@ impl WatchPermissions {
 }
 
 impl Permissions for WatchPermissions {
-    fn may_watch(&mut self, key: &[u8], range_end: &[u8]) -> Result<(), Error> {
+    fn may_watch(&mut self, request: &WatchCreateRequest) -> Result<(), Error> {
+        let WatchCreateRequest { key, range_end, start_revision, .. } = request;
+        let origin = if *start_revision > 0 { WatchOrigin::Resumed } else { WatchOrigin::New };
         let outcome = if self.member.store.auth_is_enabled() {
             self.prove(key, range_end).map(|access| self.access = OnceCell::from(access))
         } else {
             Ok(())
         };
         let outcome = outcome.and_then(|()| {
-            self.slot = Some(caller_limits::reserve_watch(&self.member, &self.client)?);
+            self.slot = Some(self.member.reserve_watch(&self.client, origin)?);
             Ok(())
         });
         self.record(key, range_end, &outcome);
@@ -143,7 +148,7 @@ impl Permissions for WatchPermissions {
     /// Enabling authentication does not advance the auth revision, so it gets its own bit. Revocations are
     /// added because they happen shortly after the revision advances. Neither counter decreases.
     fn version(&self) -> u64 {
-        let Member { store, authenticator, .. } = &*self.member;
+        let (store, authenticator) = (&self.member.store, &self.member.authenticator);
         let revision = (store.auth_revision() << 1) | u64::from(store.auth_is_enabled());
         revision + authenticator.revocations()
     }

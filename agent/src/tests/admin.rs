@@ -539,7 +539,7 @@ async fn missing_voters_are_a_notice_and_leave_the_cluster_healthy() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn status_lists_every_loaded_ca_of_each_port() {
-    use crate::member::certificates::{Certificates, now};
+    use crate::member::identify::certificates::{Certificates, now};
     use tls::make::{self, Authority, Usage, Validity};
     let (directory, validity) = (TempDir::new().expect("a directory"), Validity::days(now(), 90));
     let [clients, peers, next] =

@@ -1,6 +1,7 @@
 //! The limits that an operator sets on a prefix, a user or an address, and their stored form.
 //!
-//! A limit is stored as the name of a role without permissions, `quorate-limit/GENERATION/VALUES/KIND=TARGET`:
+//! The log and the database have a limit as `VALUES/KIND=TARGET`. Release 0.5 and snapshot files have it as the name of
+//! a role without permissions, `quorate-limit/GENERATION/VALUES/KIND=TARGET`:
 //!
 //! ```text
 //! quorate-limit/1/bytes=1048576,keys=1000/prefix=/app/
@@ -22,6 +23,9 @@ pub const TARGET_BYTES_MAX: usize = 512;
 
 /// The name of every role that stores a limit starts with this text.
 pub const ROLE_PREFIX: &str = "quorate-limit/";
+
+/// The generation of a role that stands for a row of the table of limits. Release 0.5 begins at 1.
+pub const TABLE_GENERATION: u64 = 0;
 
 /// Maximum length of such a name: a fully escaped target, plus the generation and the values.
 pub const ROLE_NAME_BYTES_MAX: usize = 3 * TARGET_BYTES_MAX + 256;
@@ -122,7 +126,8 @@ impl LimitTarget {
         }
     }
 
-    fn to_text(&self) -> String {
+    /// `KIND=TARGET`, the key of the stored limit.
+    pub fn to_text(&self) -> String {
         match self {
             Self::Prefix(prefix) => format!("prefix={}", escape(prefix)),
             Self::User(name) => format!("user={}", escape(name.as_bytes())),
@@ -178,7 +183,7 @@ impl LimitValues {
 
     fn from_text(text: &str) -> Option<Self> {
         let mut values = Self::default();
-        for part in text.split(',') {
+        for part in text.split_terminator(',') {
             if part == REPORT_ONLY {
                 values.report_only = true;
                 continue;
@@ -219,9 +224,33 @@ impl Limit {
         Ok(())
     }
 
+    /// The change that removes the limit of `target`.
+    pub fn removal(target: LimitTarget) -> Self {
+        Self { target, values: LimitValues::default() }
+    }
+
+    /// Whether this is a result of [`Self::removal`].
+    pub fn is_removal(&self) -> bool {
+        self.values == LimitValues::default()
+    }
+
+    /// `VALUES/KIND=TARGET`.
+    pub fn to_text(&self) -> String {
+        format!("{}/{}", self.values.to_text(), self.target.to_text())
+    }
+
+    /// The inverse of [`Self::to_text`]. Does not [`Self::check`] the limit, and accepts other spellings.
+    pub fn from_text(text: &str) -> Option<Self> {
+        let (values, target) = text.split_once('/')?;
+        Some(Self {
+            target: LimitTarget::from_text(target)?,
+            values: LimitValues::from_text(values)?,
+        })
+    }
+
     /// The name of the role that stores this limit. Members ignore the role unless [`Self::check`] passes.
     pub fn role_name(&self, generation: u64) -> String {
-        format!("{ROLE_PREFIX}{generation}/{}/{}", self.values.to_text(), self.target.to_text())
+        format!("{ROLE_PREFIX}{generation}/{}", self.to_text())
     }
 
     /// The inverse of [`Self::role_name`]: the limit and its generation.
@@ -243,12 +272,7 @@ impl Limit {
     /// Also accepts spellings that are not canonical.
     fn parse(name: &str) -> Option<(Self, u64)> {
         let (generation, rest) = name.strip_prefix(ROLE_PREFIX)?.split_once('/')?;
-        let (values, target) = rest.split_once('/')?;
-        let limit = Self {
-            target: LimitTarget::from_text(target)?,
-            values: LimitValues::from_text(values)?,
-        };
-        Some((limit, generation.parse().ok()?))
+        Some((Self::from_text(rest)?, generation.parse().ok()?))
     }
 }
 
@@ -342,6 +366,13 @@ mod tests {
             assert_eq!(Limit::from_role_name(&name), Ok((limit, 0)));
         }
         assert_eq!(LimitTarget::User("a\"\n".to_owned()).to_string(), r#"user "a\"\n""#);
+    }
+
+    #[test]
+    fn removal_round_trips() {
+        let removal = Limit::removal(LimitTarget::Prefix(b"/a/".to_vec()));
+        assert_eq!(removal.to_text(), "/prefix=/a/");
+        assert!(Limit::from_text("/prefix=/a/").is_some_and(|it| it == removal && it.is_removal()));
     }
 
     #[test]

@@ -30,6 +30,12 @@ pub struct LimitSetResponse {
     /// The values that were replaced; `None` for a new limit.
     #[prost(message, optional, tag = "1")]
     pub previous: Option<LimitValues>,
+    /// As [`LimitStatus::no_effect`].
+    #[prost(string, tag = "2")]
+    pub no_effect: String,
+    /// This was the only limit in the table, and the cluster cannot go back to release 0.5.
+    #[prost(bool, tag = "3")]
+    pub ends_rollback: bool,
 }
 
 /// Removes the limit of a target. A target without a limit is no error.
@@ -57,9 +63,12 @@ pub struct LimitListRequest {
     /// The last target of the previous page; `None` for the first page.
     #[prost(message, optional, tag = "2")]
     pub after: Option<TargetName>,
+    /// Asks for the usage on all members. Release 0.5 ignores this.
+    #[prost(bool, tag = "3")]
+    pub is_for_cluster: bool,
 }
 
-/// Limits, with the usage that one member sees.
+/// Limits, with their usage.
 #[derive(Clone, PartialEq, Message)]
 pub struct LimitListResponse {
     /// Prefixes, then users, then addresses, each in ascending order.
@@ -74,6 +83,12 @@ pub struct LimitListResponse {
     /// Every [`LimitUsage`] is zero, because usage includes v2 keys and clients and the caller lacks the v2 root role.
     #[prost(bool, tag = "4")]
     pub is_v2_withheld: bool,
+    /// The members whose usage was asked for, and is missing.
+    #[prost(string, repeated, tag = "5")]
+    pub missing_members: Vec<String>,
+    /// No limit is stored as a role, so a change of the limits does not show in the auth revision.
+    #[prost(bool, tag = "6")]
+    pub is_in_table: bool,
 }
 
 /// One limit and its usage.
@@ -85,12 +100,16 @@ pub struct LimitStatus {
     /// The values in force.
     #[prost(message, required, tag = "2")]
     pub values: LimitValues,
-    /// The usage on the member that responded.
+    /// The usage on the member that responded, or in the cluster.
     #[prost(message, required, tag = "3")]
     pub usage: LimitUsage,
+    /// Why the limit can match no request; empty if it can.
+    #[prost(string, tag = "4")]
+    pub no_effect: String,
 }
 
-/// How much of a limit is in use. `bytes` and `keys` are the cluster's; the other fields are one member's.
+/// How much of a limit is in use. `bytes` and `keys` are the cluster's; the other fields are one member's, unless
+/// [`Self::add`] has combined them.
 #[derive(Clone, Copy, PartialEq, Eq, Message)]
 pub struct LimitUsage {
     /// The size of a prefix's live keys.
@@ -111,15 +130,21 @@ pub struct LimitUsage {
     /// A caller's live leases.
     #[prost(uint64, tag = "6")]
     pub leases: u64,
-    /// Requests that were delayed in about the last minute, or that a report-only limit would have delayed.
+    /// Requests that were delayed in about the last minute.
     #[prost(uint64, tag = "7")]
     pub slowed_recently: u64,
-    /// Requests that were refused in about the last minute, or that a report-only limit would have refused.
+    /// Requests that were refused in about the last minute, or that were above a report-only count or size.
     #[prost(uint64, tag = "8")]
     pub refused_recently: u64,
     /// At least [`api::limits::NEAR_PERCENT`] of one of the limit's values is in use.
     #[prost(bool, tag = "9")]
     pub is_near: bool,
+    /// A caller's calls in its busiest second of about the last minute.
+    #[prost(uint64, tag = "10")]
+    pub peak_calls_per_s: u64,
+    /// Likewise, its traffic.
+    #[prost(uint64, tag = "11")]
+    pub peak_bytes_per_s: u64,
 }
 
 /// A [`LimitTarget`] on the wire. Convert with `TargetName::from(&target)` and [`TargetName::parse`].
@@ -153,10 +178,9 @@ pub enum TargetError {
 /// As [`Client::ask`].
 pub async fn list(
     client: &Client,
-    v2_login: V2Query,
+    mut request: LimitListRequest,
     within: Duration,
 ) -> Result<LimitListResponse, CallError> {
-    let mut request = LimitListRequest { v2_login, after: None };
     let mut all = LimitListResponse::default();
     loop {
         let page = client.ask(&request, within).await?.message;
@@ -165,6 +189,9 @@ pub async fn list(
         all.has_more = page.has_more;
         all.is_stale |= page.is_stale;
         all.is_v2_withheld |= page.is_v2_withheld;
+        all.is_in_table = page.is_in_table;
+        all.missing_members.retain(|name| !page.missing_members.contains(name));
+        all.missing_members.extend(page.missing_members);
         if !all.has_more || request.after.is_none() || all.limits.len() > LIMITS_MAX {
             return Ok(all);
         }
@@ -172,22 +199,52 @@ pub async fn list(
 }
 
 impl LimitUsage {
-    /// The name, the limit and the usage of each of the `values` that is set.
+    /// The name, the limit and the usage of each of the `values` that is set. For a report-only rate, the usage is the peak,
+    /// which shows whether the limit would delay anything.
     pub fn against(self, values: LimitValues) -> impl Iterator<Item = (&'static str, u64, u64)> {
+        // Release 0.5 reports no peak.
+        let rate =
+            |average: u64, peak| if values.report_only { average.max(peak) } else { average };
         let all = [
             ("bytes", values.bytes, self.bytes),
             ("keys", values.keys, self.keys),
-            ("calls_per_s", values.calls_per_s, self.calls_per_s),
-            ("bytes_per_s", values.bytes_per_s, self.bytes_per_s),
+            ("calls_per_s", values.calls_per_s, rate(self.calls_per_s, self.peak_calls_per_s)),
+            ("bytes_per_s", values.bytes_per_s, rate(self.bytes_per_s, self.peak_bytes_per_s)),
             ("watches", values.watches, self.watches),
             ("leases", values.leases, self.leases),
         ];
         all.into_iter().filter_map(|(name, limit, used)| Some((name, limit?, used)))
     }
 
+    /// Adds another member's usage. Requests add up. A limit holds on each member, so the busiest member's use counts.
+    pub fn add(&mut self, other: Self) {
+        self.slowed_recently += other.slowed_recently;
+        self.refused_recently += other.refused_recently;
+        self.is_near |= other.is_near;
+        for (own, other) in [
+            (&mut self.calls_per_s, other.calls_per_s),
+            (&mut self.bytes_per_s, other.bytes_per_s),
+            (&mut self.peak_calls_per_s, other.peak_calls_per_s),
+            (&mut self.peak_bytes_per_s, other.peak_bytes_per_s),
+            (&mut self.watches, other.watches),
+            (&mut self.leases, other.leases),
+        ] {
+            *own = other.max(*own);
+        }
+    }
+
     /// Whether the limit has recently slowed or refused a request, or would have if it were enforced.
     pub fn is_exceeded(&self) -> bool {
         self.slowed_recently > 0 || self.refused_recently > 0
+    }
+}
+
+impl LimitListResponse {
+    /// The limits without their usage, and without those of a kind that only a later release knows.
+    pub fn to_limits(&self) -> Vec<Limit> {
+        let limit =
+            |it: &LimitStatus| Some(Limit { target: it.target.parse().ok()?, values: it.values });
+        self.limits.iter().filter_map(limit).collect()
     }
 }
 

@@ -51,6 +51,9 @@ pub struct RemoveLimitRequest {
 pub struct LimitChange {
     /// The target had a limit before the request.
     pub existed: bool,
+    /// As in [`LimitRow`].
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub no_effect: String,
 }
 
 /// The response of `GET /v1/limits`.
@@ -63,6 +66,9 @@ pub struct LimitList {
     pub limits_omitted: u64,
     /// The member could not reach a quorum, so recent changes may be missing.
     pub is_stale: bool,
+    /// The members whose usage is missing.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub missing_members: Vec<String>,
 }
 
 /// The output of `quoratectl limit list`.
@@ -75,9 +81,12 @@ pub struct LimitListOutput {
     pub is_stale: bool,
     /// All usage is 0, because it includes v2 data and the caller is not the v2 root user.
     pub is_v2_withheld: bool,
+    /// The members whose usage is missing.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub missing_members: Vec<String>,
 }
 
-/// One limit, with the usage that one member sees.
+/// One limit, with its usage.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct LimitRow {
@@ -87,7 +96,7 @@ pub struct LimitRow {
     pub name: String,
     /// The values that are set.
     pub values: Vec<LimitValue>,
-    /// The limit neither slows nor refuses; the counts are what it would have done.
+    /// The limit neither slows nor refuses.
     pub report_only: bool,
     /// At least 80% of one of the values is in use.
     pub is_near: bool,
@@ -95,6 +104,9 @@ pub struct LimitRow {
     pub slowed_recently: u64,
     /// Requests that were refused in about the last minute.
     pub refused_recently: u64,
+    /// Why the limit can match no request; empty if it can.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub no_effect: String,
 }
 
 /// One value of a limit.
@@ -105,6 +117,6 @@ pub struct LimitValue {
     pub resource: String,
     /// The most that is allowed.
     pub limit: u64,
-    /// The current usage, which may be above the limit.
+    /// The current usage, which may be above the limit. For a report-only rate, the peak of the last minute.
     pub used: u64,
 }

@@ -10,10 +10,12 @@ use std::fs::File;
 use std::path::PathBuf;
 
 use api::etcdserverpb::{AlarmMember, Member};
+use api::limits::TABLE_GENERATION;
 use bytes::Bytes;
 use prost::Message;
 use rusqlite::types::Type;
 use rusqlite::{Connection, Row};
+use store::Role;
 use store::{Change, LeaseId, MemberAttributes, MemberId, RecordView, Revision, RowKind};
 
 use self::uncommitted::{Uncommitted, merge};
@@ -309,7 +311,8 @@ impl Export {
         merge(&self.uncommitted.users, visit, |stored| self.each_named(Table::USER, stored))
     }
 
-    /// Every role by name: the name and the encoded `authpb.Role`.
+    /// Every role by name: the name and the encoded `authpb.Role`. Each limit of the table is a role too, because etcd's
+    /// format has no other place that every tool preserves.
     ///
     /// # Errors
     /// Any error from `visit`; also if the database cannot be read.
@@ -317,7 +320,26 @@ impl Export {
         &self,
         visit: impl FnMut(&str, &[u8]) -> Result<(), E>,
     ) -> Result<(), E> {
-        merge(&self.uncommitted.roles, visit, |stored| self.each_named(Table::ROLE, stored))
+        let mut changed = self.uncommitted.roles.clone();
+        for name in self.limit_roles()? {
+            let role = Role { name: name.clone(), permissions: Vec::new() };
+            changed.insert(name, Some(role.to_message().encode_to_vec()));
+        }
+        merge(&changed, visit, |stored| self.each_named(Table::ROLE, stored))
+    }
+
+    fn limit_roles(&self) -> Result<Vec<String>, BackendError> {
+        let has_table =
+            schema::limits::is_there(self.tables()).map_err(|error| self.failed(&error))?;
+        let mut names = Vec::new();
+        let note = |_: &str, row: &[u8]| {
+            names.extend(schema::limits::limit(row).map(|limit| limit.role_name(TABLE_GENERATION)));
+            Ok::<_, BackendError>(())
+        };
+        merge(&self.uncommitted.limits, note, |stored| {
+            if has_table { self.each_named(Table::LIMIT, stored) } else { Ok(()) }
+        })?;
+        Ok(names)
     }
 
     fn each_named<E: From<BackendError>>(

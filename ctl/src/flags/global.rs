@@ -48,7 +48,7 @@ pub struct Global {
     pub max_request_bytes: usize,
     /// Maximum response size; has no effect, because responses are not limited
     #[arg(long, global = true, hide = true, default_value = "2147483647", value_name = "BYTES")]
-    #[arg(value_parser = values::number)]
+    #[arg(value_parser = values::bytes)]
     pub max_recv_bytes: i64,
     /// Use no TLS for endpoints without a scheme, unless certificates are given
     #[arg(long, global = true, hide = true, action = ArgAction::Set, default_value = "true")]

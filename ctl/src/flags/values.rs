@@ -69,8 +69,16 @@ pub fn keepalive_timeout(text: &str) -> Result<Duration, ValueError> {
 /// # Errors
 /// As [`number`].
 pub fn request_bytes(text: &str) -> Result<usize, ParseError> {
-    let bytes = usize::try_from(number(text)?).ok();
+    let bytes = usize::try_from(bytes(text)?).ok();
     Ok(bytes.filter(|bytes| *bytes > 0).unwrap_or(REQUEST_BYTES_DEFAULT))
+}
+
+/// A number of bytes: an integer as etcdctl reads it, or a size with a unit.
+///
+/// # Errors
+/// As [`number`].
+pub fn bytes(text: &str) -> Result<i64, ParseError> {
+    number(text).or_else(|error| size::parse(text).and_then(|it| it.try_into().ok()).ok_or(error))
 }
 
 /// The integer value of a flag, as [`integer`] reads it.

@@ -94,7 +94,8 @@ impl Usage {
     /// The nearly full prefixes that overlap the requested one.
     async fn near_limits(&self, session: &Session) -> Vec<LimitRow> {
         let requested = self.prefix.clone().unwrap_or_default().into_vec();
-        let mut near = session.near_limits(V2Query::with_login(session.v2_login.as_ref())).await;
+        let mut near =
+            session.near_limits(V2Query::with_login(session.v2_login.as_ref()), true).await;
         near.retain(|limit| match limit.target.parse() {
             Ok(LimitTarget::Prefix(prefix)) => {
                 prefix.starts_with(&requested) || requested.starts_with(&prefix)

@@ -21,7 +21,7 @@ pub const COLUMNS: [Column; 8] = [
 
 /// The JSON form of a limit, which `quorate admin` has too. The target is escaped.
 pub fn row(status: &LimitStatus) -> LimitRow {
-    let LimitStatus { target, values, usage } = status;
+    let LimitStatus { target, values, usage, no_effect } = status;
     let amounts = usage.against(*values).map(|(resource, limit, used)| LimitValue {
         resource: resource.to_owned(),
         limit,
@@ -35,6 +35,7 @@ pub fn row(status: &LimitStatus) -> LimitRow {
         is_near: usage.is_near,
         slowed_recently: usage.slowed_recently,
         refused_recently: usage.refused_recently,
+        no_effect: no_effect.clone(),
     }
 }
 
@@ -55,7 +56,7 @@ pub fn cells(row: &LimitRow) -> Vec<Vec<String>> {
             amount(&value.resource, value.limit),
             row.slowed_recently.to_string(),
             row.refused_recently.to_string(),
-            mode(row.report_only).to_owned(),
+            mode(row.report_only, &row.no_effect).to_owned(),
         ]
     };
     row.values.iter().map(line).collect()
@@ -72,6 +73,9 @@ pub fn amount(resource: &str, number: u64) -> String {
 }
 
 /// The word in the column `MODE`.
-pub fn mode(is_report_only: bool) -> &'static str {
+pub fn mode(is_report_only: bool, no_effect: &str) -> &'static str {
+    if !no_effect.is_empty() {
+        return "no-effect";
+    }
     if is_report_only { "report-only" } else { "enforced" }
 }

@@ -12,7 +12,7 @@ use std::time::Duration;
 use api::v2_backup::V2Query;
 use base64::prelude::{BASE64_STANDARD, Engine};
 use bytes::Bytes;
-use client::limits::{LimitListResponse, LimitStatus};
+use client::limits::{LimitListRequest, LimitListResponse, LimitStatus};
 use client::{Answer, CallError, Client, Method, Request, Stream};
 use http::HeaderValue;
 
@@ -105,14 +105,15 @@ impl Session {
     ///
     /// # Errors
     /// As [`Client::ask`].
-    pub async fn limits(&self, v2_login: V2Query) -> Result<LimitListResponse, CallError> {
-        client::limits::list(&self.client, v2_login, self.call_max).await
+    pub async fn limits(&self, request: LimitListRequest) -> Result<LimitListResponse, CallError> {
+        client::limits::list(&self.client, request, self.call_max).await
     }
 
     /// The limits that are nearly reached or exceeded, as an addition to another report. Empty after any error, so
     /// that the report also works without the root role and with an earlier release.
-    pub async fn near_limits(&self, v2_login: V2Query) -> Vec<LimitStatus> {
-        let mut limits = self.limits(v2_login).await.unwrap_or_default().limits;
+    pub async fn near_limits(&self, v2_login: V2Query, is_for_cluster: bool) -> Vec<LimitStatus> {
+        let request = LimitListRequest { v2_login, after: None, is_for_cluster };
+        let mut limits = self.limits(request).await.unwrap_or_default().limits;
         limits.retain(|limit| limit.usage.is_near || limit.usage.is_exceeded());
         limits
     }

@@ -9,6 +9,7 @@ pub fn add(suite: &mut Suite) {
     suite.on_ours("limits::limit_is_tried_enforced_changed_and_removed", None, life_cycle);
     suite.on_ours("limits::invalid_limit_changes_nothing", None, mistakes);
     suite.on_ours("limits::only_root_sees_and_changes_limits", None, with_users);
+    suite.on_ours("limits::list_covers_all_members", None, list_counts_the_refusals_of_all_members);
 }
 
 async fn life_cycle(server: Server) {
@@ -55,6 +56,18 @@ async fn mistakes(server: Server) {
         assert_fails(&cluster, &format!("limit set {words}"), code, expected);
     }
     assert_eq!(run(&cluster, 0, "limit list"), before);
+}
+
+async fn list_counts_the_refusals_of_all_members(server: Server) {
+    let mut cluster = Cluster::start(&server, ClusterConfig::of(3)).await;
+    run(&cluster, 0, "limit set prefix /app/ --keys 0");
+    assert_fails(&cluster, "put /app/a 1", 1, "limit exceeded");
+    let list = |cluster: &Cluster| -> Value {
+        serde_json::from_str(&run(cluster, 1, "limit list -w json")).unwrap()
+    };
+    assert_eq!(list(&cluster)["limits"][0]["refused_recently"], 1);
+    cluster.members[0].kill();
+    assert_eq!(list(&cluster)["missing_members"], json!([cluster.members[0].name()]));
 }
 
 async fn with_users(server: Server) {

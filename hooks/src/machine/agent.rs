@@ -143,7 +143,7 @@ impl Agent<'_> {
         name: &str,
         values: &[(&str, u64)],
         is_report_only: bool,
-    ) -> Result<(), AgentError> {
+    ) -> Result<LimitChange, AgentError> {
         let mut flags = vec![format!("--{kind}={name}")];
         for (resource, limit) in values {
             flags.push(format!("--{}={limit}", resource.replace('_', "-")));
@@ -151,7 +151,7 @@ impl Agent<'_> {
         let mut words = vec!["limit", "set"];
         words.extend(flags.iter().map(String::as_str));
         words.extend(is_report_only.then_some("--report-only"));
-        self.ask(&words, REQUEST_TIMEOUT).map(drop)
+        parsed(self.ask(&words, REQUEST_TIMEOUT)?)
     }
 
     /// Removes a limit. A target without a limit is no error.

@@ -111,7 +111,12 @@ impl Contents {
             is_auth_enabled: auth.is_enabled(),
             auth_revision: auth.revision(),
             users: auth.users().map(|user| (user.name.clone(), user.clone())).collect(),
-            roles: auth.roles().map(|role| (role.name.clone(), role.clone())).collect(),
+            // A restore stores the limits as roles.
+            roles: auth
+                .roles()
+                .filter(|role| !role.name.starts_with(api::limits::ROLE_PREFIX))
+                .map(|role| (role.name.clone(), role.clone()))
+                .collect(),
             limits: read_limits(store),
             v2_index: tree.index().0,
             v2_nodes: tree.nodes().map(|(path, it)| (path.as_str().into(), it.clone())).collect(),

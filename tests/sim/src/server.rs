@@ -328,7 +328,7 @@ impl Server {
     pub fn advice(&self) -> Vec<(Advice, String)> {
         if let Some(waits) = self.inspect(|lifecycle| lifecycle.waits().list()) {
             // Status reports a full disk apart from the waits.
-            let is_full = self.with_member(Member::disk_has_space) == Some(false);
+            let is_full = self.with_member(|member| member.disk_has_space()) == Some(false);
             let full = is_full.then(|| (Advice::FreeDiskSpace, "the disk is full".to_owned()));
             return waits.into_iter().map(|wait| (wait.advice, wait.message)).chain(full).collect();
         }

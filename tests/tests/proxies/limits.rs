@@ -40,9 +40,9 @@ async fn limits_hold_through_a_grpc_proxy(server: Server) {
     let refused = watch.expect().await;
     assert!(refused.canceled && refused.cancel_reason.contains(REFUSAL), "{refused:?}");
 
-    limit(&server, &url, "set address 127.0.0.1 --bytes-per-second 100");
-    client.put(put("large", &"x".repeat(10_000))).await.unwrap();
-    let excess = client.put(put("a2", "1")).await.unwrap_err();
+    limit(&server, &url, "set address 127.0.0.1 --calls-per-second 1");
+    let burst = futures::future::join_all((0..20).map(|_| client.put(put("a2", "1")))).await;
+    let excess = burst.into_iter().find_map(Result::err).expect("a refusal");
     assert!(
         excess.code() == Code::Unavailable && excess.message().starts_with(REFUSAL),
         "{excess}"

@@ -13,7 +13,7 @@ use super::member;
 use crate::admin::error::AdminError;
 use crate::admin::request;
 use crate::member::lifecycle::Lifecycle;
-use crate::member::request::RequestContext;
+use crate::member::record::request::RequestContext;
 use crate::services::kv;
 
 /// Compacts as the service does; at the current revision a second time is no error.

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::sync::Arc;
 
 use api::limits::{Limit, LimitTarget, LimitValues};
-use client::limits::{LimitUsage, TargetName};
+use client::limits::{LimitListResponse, LimitStatus, TargetName};
 use client::printable::{escape, unescape};
 use http::Request;
 use hyper::body::Incoming;
@@ -16,8 +16,7 @@ use super::member;
 use crate::admin::error::AdminError;
 use crate::admin::request;
 use crate::member::lifecycle::Lifecycle;
-use crate::member::limit_report;
-use crate::member::request::RequestContext;
+use crate::member::record::request::RequestContext;
 use crate::services::limits::{self, Requester};
 
 /// Limits in a response. With the longest names, it stays below the 4 MiB that `quorate admin` reads.
@@ -29,15 +28,14 @@ const ROWS_MAX: usize = 1000;
 /// `no-member`.
 pub async fn list_limits(lifecycle: &Arc<Lifecycle>) -> Result<LimitList, AdminError> {
     let member = member(lifecycle)?;
-    let is_stale = limits::is_stale(&member).await;
-    let all = limit_report::all(&member);
-    let mut rows: Vec<_> =
-        all.iter().map(|limit| (limit, limit_report::usage(&member, limit))).collect();
-    rows.sort_by_key(|(_, usage)| Reverse((usage.is_exceeded(), usage.is_near)));
+    let LimitListResponse { mut limits, is_stale, missing_members, .. } =
+        limits::list_for_cluster(&member).await;
+    limits.sort_by_key(|limit| Reverse((limit.usage.is_exceeded(), limit.usage.is_near)));
     Ok(LimitList {
-        limits: rows.into_iter().take(ROWS_MAX).map(|(limit, usage)| row(limit, usage)).collect(),
-        limits_omitted: all.len().saturating_sub(ROWS_MAX) as u64,
+        limits_omitted: limits.len().saturating_sub(ROWS_MAX) as u64,
+        limits: limits.into_iter().take(ROWS_MAX).map(row).collect(),
         is_stale,
+        missing_members,
     })
 }
 
@@ -66,8 +64,8 @@ pub async fn set_limit(
     let limit = Limit { target: target(kind, &name)?, values };
     context.describe(|event| event.add_limit(&TargetName::from(&limit.target), values));
     let member = member(lifecycle)?;
-    let previous = limits::set_limit(&member, Requester::AdminSocket, &limit).await?;
-    Ok(LimitChange { existed: previous.is_some() })
+    let set = limits::set_limit(&member, Requester::AdminSocket, &limit).await?;
+    Ok(LimitChange { existed: set.previous.is_some(), no_effect: set.no_effect })
 }
 
 /// Removes a limit. A target without one is no error.
@@ -84,15 +82,15 @@ pub async fn remove_limit(
     context.describe(|event| event.add_limit(&TargetName::from(&target), LimitValues::default()));
     let member = member(lifecycle)?;
     let previous = limits::remove_limit(&member, Requester::AdminSocket, &target).await?;
-    Ok(LimitChange { existed: previous.is_some() })
+    Ok(LimitChange { existed: previous.is_some(), ..LimitChange::default() })
 }
 
 fn target(kind: String, name: &str) -> Result<LimitTarget, AdminError> {
     Ok(TargetName { kind, name: unescape(name) }.parse().map_err(limits::invalid)?)
 }
 
-fn row(limit: &Limit, usage: LimitUsage) -> LimitRow {
-    let TargetName { kind, name } = TargetName::from(&limit.target);
+fn row(limit: LimitStatus) -> LimitRow {
+    let (TargetName { kind, name }, usage) = (limit.target, limit.usage);
     let values = usage.against(limit.values).map(|(resource, limit, used)| LimitValue {
         resource: resource.to_owned(),
         limit,
@@ -106,5 +104,6 @@ fn row(limit: &Limit, usage: LimitUsage) -> LimitRow {
         is_near: usage.is_near,
         slowed_recently: usage.slowed_recently,
         refused_recently: usage.refused_recently,
+        no_effect: limit.no_effect,
     }
 }

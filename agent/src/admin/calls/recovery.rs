@@ -16,8 +16,8 @@ use store::MemberId;
 use super::member;
 use crate::admin::error::AdminError;
 use crate::admin::request;
-use crate::member::health::name_of;
 use crate::member::lifecycle::Lifecycle;
+use crate::member::status::health::name_of;
 
 /// The largest revision bump, as in `quorate recover`.
 const BUMP_REVISION_MAX: i64 = 1 << 52;

@@ -14,7 +14,7 @@ use super::member;
 use crate::admin::error::AdminError;
 use crate::admin::request;
 use crate::member::lifecycle::Lifecycle;
-use crate::member::request::RequestContext;
+use crate::member::record::request::RequestContext;
 
 /// Removes a member if the cluster can safely do without it.
 ///

@@ -16,9 +16,9 @@ use super::member;
 use crate::admin::error::AdminError;
 use crate::admin::request;
 use crate::member::Member;
-use crate::member::auth::passwords::Password;
+use crate::member::identify::auth::passwords::Password;
 use crate::member::lifecycle::Lifecycle;
-use crate::member::request::RequestContext;
+use crate::member::record::request::RequestContext;
 use crate::services::v2::Principal;
 use crate::services::v2::auth::{ROOT, User, is_enabled};
 

@@ -1,6 +1,6 @@
 //! Decides the leader's next step for the cluster version.
 
-use crate::member::version::Version;
+use crate::member::model::version::Version;
 
 /// The inputs of the decision.
 #[derive(Clone, Copy, Debug)]

@@ -10,8 +10,8 @@ use store::Op;
 
 use super::decide::{Step, VersionInputs, decide};
 use crate::member::Member;
-use crate::member::peer_request::PeerRequest;
-use crate::member::version::{Version, agreed};
+use crate::member::model::peer_request::PeerRequest;
+use crate::member::model::version::{Version, agreed};
 
 /// Timeout for a member's version response.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);

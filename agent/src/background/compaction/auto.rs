@@ -81,7 +81,7 @@ pub async fn run(member: Arc<Member>, mode: AutoCompaction) {
         if let Policy::Periodic(periodic) = &policy
             && let Some((_, revision)) = periodic.expired(now_ms())
         {
-            member.quota_compaction.set_expired_revision(revision);
+            member.space.compaction.set_expired_revision(revision);
         }
         if let Some(revision) = target
             && member.node.status().is_leader

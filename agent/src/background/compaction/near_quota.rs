@@ -8,19 +8,20 @@ use api::etcdserverpb::AlarmType;
 use api::etcdserverpb::alarm_request::AlarmAction;
 use raft::VotingStatus;
 
-use crate::member::{Member, quota, quota_compaction};
+use crate::member::Member;
+use crate::member::admit::{quota, quota_compaction};
 
 /// Delay before the next attempt, if this member could not compact.
 const RETRY: Duration = Duration::from_secs(1);
 
 /// Compacts whenever the store is near the quota, until the node stops.
 pub async fn run(member: Arc<Member>) {
-    let Some(start_bytes) = member.quota_compaction.start_bytes() else { return };
+    let Some(start_bytes) = member.space.compaction.start_bytes() else { return };
     member.applied.set_near_quota_bytes(start_bytes);
     // Outlasts a failed attempt, whose compaction may have committed and cured an alarm all the same.
     let mut was_short_of_space = false;
     loop {
-        if !was_short_of_space && !quota_compaction::is_due(&member, 0) {
+        if !was_short_of_space && !quota_compaction::is_due(&member.space, 0) {
             member.applied.near_quota.notified().await;
             continue;
         }
@@ -46,12 +47,12 @@ fn may_compact(member: &Member) -> bool {
 }
 
 fn has_space(member: &Member) -> bool {
-    member.quota.can_clear_alarm(member.store.read(|it| it.bytes_in_use()))
+    member.space.quota.can_clear_alarm(member.store.read(|it| it.bytes_in_use()))
 }
 
 /// Also clears the alarms of other members: one that is down would otherwise keep the whole cluster from writing.
 async fn compact_and_clear_alarms(member: &Member, was_short_of_space: bool) -> Result<(), Error> {
-    quota_compaction::run(member, 0).await?;
+    quota_compaction::run(&member.space, 0).await?;
     if !was_short_of_space || !has_space(member) {
         return Ok(());
     }

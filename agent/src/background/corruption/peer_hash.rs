@@ -17,8 +17,8 @@ use store::v2::Index;
 use store::{HashKv, MemberId, SharedStore};
 use tokio::sync::Semaphore;
 
-use crate::member::fault;
-use crate::member::peer_request::PeerRequest;
+use crate::member::model::fault;
+use crate::member::model::peer_request::PeerRequest;
 
 /// Timeout for one member's hash of a small database.
 pub const HASH_TIMEOUT: Duration = Duration::from_secs(300);

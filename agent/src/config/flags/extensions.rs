@@ -92,7 +92,7 @@ pub(super) const FLAGS: &[Flag] = &[
     Flag::new("self-healing", Kind::Bool, "false", Works,
         "Run in self-healing mode, like quorate boot: rejoin the cluster without an operator after the data \
          directory was lost or corrupted."),
-    Flag::new("value-cache-bytes", COUNT, "0", Works,
+    Flag::new("value-cache-bytes", Kind::Bytes { min: 0 }, "0", Works,
         "Memory for caching the values of live keys; other values are read from disk. 0 means a quarter of \
          the memory available to this process."),
     Flag::new("witness", Kind::Text, "", Works,

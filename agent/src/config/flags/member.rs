@@ -36,7 +36,7 @@ pub(super) const FLAGS: &[Flag] = &[
         "Maximum number of WAL files to keep."),
     Flag::new("memory-mlock", Kind::Bool, "false", Works,
         "Lock the process's memory so that it is never swapped out."),
-    Flag::new("quota-backend-bytes", Kind::Integer { min: i64::MIN, max: i64::MAX }, "0", Works,
+    Flag::new("quota-backend-bytes", Kind::Bytes { min: i64::MIN }, "0", Works,
         "Database bytes in use above which writes are rejected (NOSPACE). 0 means 2 GiB; a negative value \
          disables the quota."),
     Flag::new("backend-bbolt-freelist-type", Kind::Choice(&["map", "array"]), "map",
@@ -48,7 +48,7 @@ pub(super) const FLAGS: &[Flag] = &[
         "Number of pending rows that triggers a database commit; 0 means 10000."),
     Flag::new("max-txn-ops", COUNT, "128", Works,
         "Maximum operations in a transaction, including nested ones."),
-    Flag::new("max-request-bytes", COUNT, "1572864", Works,
+    Flag::new("max-request-bytes", Kind::Bytes { min: 0 }, "1572864", Works,
         "Maximum size of a client request in bytes."),
     Flag::new("max-concurrent-streams", Kind::Integer { min: 0, max: u32::MAX as i64 }, "4294967295",
         Works,

@@ -25,6 +25,11 @@ pub enum Kind {
         /// Largest accepted value.
         max: i64,
     },
+    /// A number of bytes, with or without a unit.
+    Bytes {
+        /// Smallest accepted value.
+        min: i64,
+    },
     /// A whole number of milliseconds within these bounds, both included.
     Milliseconds {
         /// Smallest accepted value.
@@ -49,6 +54,7 @@ impl Kind {
             Self::Text => "text",
             Self::Bool => "bool",
             Self::Integer { .. } => "integer",
+            Self::Bytes { .. } => "size",
             Self::Milliseconds { .. } => "milliseconds",
             Self::Duration => "duration",
             Self::Urls => "urls",

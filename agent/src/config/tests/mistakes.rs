@@ -187,9 +187,9 @@ fn each_config_file_mistake_has_its_own_error() {
             "config file q.yaml: expected a mapping of flag names to values, such as name: node-1",
         ),
         (
-            "quota-backend-bytes: 8GB\n",
-            "invalid value \"8GB\" for key quota-backend-bytes in q.yaml: expected a whole number, \
-             without a unit",
+            "quota-backend-bytes: 8 gigs\n",
+            "invalid value \"8 gigs\" for key quota-backend-bytes in q.yaml: expected a size, such as \
+             8589934592, 500MB or 2Gi",
         ),
     ];
     for (text, line) in cases {

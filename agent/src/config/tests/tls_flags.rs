@@ -119,7 +119,7 @@ fn client_urls_may_be_unix_sockets() {
 
 #[test]
 fn missing_certificate_files_stop_only_a_member_that_uses_them() {
-    use crate::member::certificates::Certificates as Loaded;
+    use crate::member::identify::certificates::Certificates as Loaded;
 
     let loads = |line: &str| {
         let config = of_args(&line.split(' ').collect::<Vec<_>>());

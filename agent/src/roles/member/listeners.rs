@@ -8,7 +8,7 @@ use anyhow::Context;
 use raft::PeerListener;
 
 use crate::config::{Config, Url};
-use crate::member::certificates::Certificates;
+use crate::member::identify::certificates::Certificates;
 use crate::roles::bind::{self, BoundSocket, CLIENTS, PEERS};
 use transport::listener::{Listener, Port};
 

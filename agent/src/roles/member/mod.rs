@@ -40,7 +40,7 @@ use self::starting::Starting;
 pub use self::supervisor::Supervisor;
 use crate::admin;
 use crate::config::{Config, ProxyMode};
-use crate::member::certificates::Certificates;
+use crate::member::identify::certificates::Certificates;
 use crate::member::lifecycle::{LeaveRequest, Lifecycle, State};
 use crate::process::signals::Signals;
 use crate::process::systemd;

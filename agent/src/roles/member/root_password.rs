@@ -11,7 +11,7 @@ use store::{AuthOp, Op, Outcome, PasswordHash};
 
 use crate::config::RootPassword;
 use crate::member::Member;
-use crate::member::auth::passwords::Password;
+use crate::member::identify::auth::passwords::Password;
 
 /// The name of the user and of the role.
 const ROOT: &str = "root";

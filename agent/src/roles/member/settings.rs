@@ -8,7 +8,9 @@ use raft::PeerListener;
 use super::seeds;
 use crate::config::limits::{Limits, lease_ttl_min_s};
 use crate::config::{ClusterState, Config, Quota, Url};
-use crate::member::{http_rules, index_memory, watch};
+use crate::member::execute::watch;
+use crate::member::identify::http_rules;
+use crate::member::model::index_memory;
 
 /// Maximum bytes of raft log kept for lagging members, regardless of the number of entries.
 const LOG_BYTES_MAX: u64 = 512 << 20;

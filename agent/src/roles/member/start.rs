@@ -24,14 +24,14 @@ use crate::background::{
     leader_log, lease_expiry, quota_alarm, stale_alarms, v2_expiry,
 };
 use crate::config::Config;
-use crate::member::auth::Authenticator;
-use crate::member::certificates::Certificates;
-use crate::member::lessor::{CheckpointSettings, Lessor};
+use crate::member::admit::quota_compaction::QuotaCompaction;
+use crate::member::execute::lessor::{CheckpointSettings, Lessor};
+use crate::member::execute::watch::{Hub, WatchService};
+use crate::member::identify::auth::Authenticator;
+use crate::member::identify::certificates::Certificates;
 use crate::member::lifecycle::{Lifecycle, State};
-use crate::member::quota_compaction::QuotaCompaction;
-use crate::member::request::RequestRecorder;
-use crate::member::state::AppliedState;
-use crate::member::watch::{Hub, WatchService};
+use crate::member::model::state::AppliedState;
+use crate::member::record::request::RequestRecorder;
 use crate::member::{Member, SharedComponents};
 use crate::metrics::Metrics;
 use crate::process::signals;
@@ -140,7 +140,7 @@ pub async fn start(
     let watch_service = WatchService::new(parts.watchers.clone(), source.clone());
     let mut member = Member::new(node, settings::limits(&config), parts, watch_service);
     if config.has_quota_compaction() {
-        member.quota_compaction =
+        member.space.compaction =
             QuotaCompaction::new(member.limits.quota_bytes, config.auto_compaction);
     }
     member.recorder = recorder;

@@ -10,7 +10,7 @@ use tokio::sync::watch;
 
 use super::settings;
 use crate::config::Config;
-use crate::member::http_rules::HttpRules;
+use crate::member::identify::http_rules::HttpRules;
 use crate::member::lifecycle::Lifecycle;
 use crate::roles::bind;
 use crate::routes::http::{metrics, reply, status};

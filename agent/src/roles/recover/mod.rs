@@ -19,7 +19,7 @@ use raft::{Observers, PeerStatus, QuorumAssessment, Survivor, SurvivorSummary};
 pub(crate) use self::command::definition;
 pub use self::command::{Options, Parsed, parse};
 use crate::config::Config;
-use crate::member::certificates::Certificates;
+use crate::member::identify::certificates::Certificates;
 use crate::roles::member::settings;
 use transport::threads;
 

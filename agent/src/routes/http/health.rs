@@ -7,7 +7,8 @@ use serde::Serialize;
 
 use super::query::Query;
 use super::{probes, reply};
-use crate::member::{Member, readiness};
+use crate::member::Member;
+use crate::member::admit::readiness;
 use transport::rpc::response_body::Answer;
 
 #[derive(Serialize)]

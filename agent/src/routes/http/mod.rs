@@ -22,8 +22,10 @@ use tonic::Code;
 
 use self::query::Query;
 use crate::member::Member;
-use crate::member::audit::AuditClass;
-use crate::member::request::{Api, ClientIdentity, RequestContext, RequestResult};
+use crate::member::model::audit_event::AuditClass;
+use crate::member::model::identity::{Api, ClientIdentity};
+use crate::member::model::result::RequestResult;
+use crate::member::record::request::RequestContext;
 use crate::routes::{json, shedding, v2};
 use transport::rpc::caller::Connection;
 use transport::rpc::response_body::Answer;

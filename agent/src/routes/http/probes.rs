@@ -7,7 +7,9 @@ use raft::VotingStatus;
 
 use super::query::Query;
 use super::reply;
-use crate::member::{Member, fault, readiness};
+use crate::member::Member;
+use crate::member::admit::readiness;
+use crate::member::model::fault;
 use transport::rpc::response_body::Answer;
 
 /// One health check. Each variant describes how it fails.

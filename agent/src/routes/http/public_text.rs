@@ -2,7 +2,7 @@
 
 use client::redact::{HIDDEN, hide_passwords};
 
-use crate::member::request::mask_discovery_tokens;
+use crate::member::record::request::mask_discovery_tokens;
 
 /// How messages introduce the value of `--discovery-token`.
 const QUOTED_TOKEN: &str = "token \"";

@@ -17,7 +17,7 @@ use super::errors::{self, JSON};
 use super::headers;
 use super::value_stream::{Requests, json_bytes_max};
 use crate::member::Member;
-use crate::member::request::RequestContext;
+use crate::member::record::request::RequestContext;
 use crate::metrics::request_stages::{self, Stage};
 use crate::routes::{grpc, older_clients, unary_call};
 use transport::rpc::caller::{Caller, Connection, Entry};
@@ -41,7 +41,7 @@ pub async fn serve(
 ) -> Response<Answer> {
     let metadata = headers::of(headers);
     let caller = Caller { connection, headers: &metadata, entry: Entry::Gateway };
-    let mut context = RequestContext::of_call(member, method, &caller);
+    let mut context = member.begin_call(method, &caller);
     let clock = context.stage_clock();
     let answer = answer_in_time(member, method, call, &caller, &mut context, body);
     let (outcome, trace) = request_stages::timed(clock, answer).await;

@@ -32,7 +32,7 @@ use super::stream::{self, Lines, Refused};
 use super::value_stream::{self, Requests};
 use super::websocket_keepalive::{self, Reader, Writer};
 use crate::member::Member;
-use crate::member::http_rules::WEBSOCKETS_MAX;
+use crate::member::identify::http_rules::WEBSOCKETS_MAX;
 use transport::listener::DRAIN_MAX;
 use transport::rpc::caller::Connection;
 use transport::rpc::method::Method;

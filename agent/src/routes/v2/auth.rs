@@ -11,9 +11,9 @@ use store::v2::{Error, ErrorCode};
 
 use super::{answer, login, percent};
 use crate::member::Member;
-use crate::member::audit::AuditEvent;
-use crate::member::auth::Credentials;
-use crate::member::request::RequestContext;
+use crate::member::identify::auth::Credentials;
+use crate::member::model::audit_event::AuditEvent;
+use crate::member::record::request::RequestContext;
 use crate::routes::http::drain_body;
 use crate::services::v2::auth::{self, Refusal, Role, Rules, User};
 use crate::services::v2::{Permission, Principal};

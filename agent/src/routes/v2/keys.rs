@@ -12,11 +12,11 @@ use super::parameters::{Parameters, wrong};
 use super::percent::{self, Plus};
 use super::{KEYS, answer, below, events, known_bytes, login};
 use crate::member::Member;
-use crate::member::auth::Credentials;
-use crate::member::caller_limits::PacedBody;
-use crate::member::fairness::CallerId;
-use crate::member::request::{ClientIdentity, KeyExcerpt, RequestContext};
-use crate::member::v2::now;
+use crate::member::execute::v2::now;
+use crate::member::identify::auth::Credentials;
+use crate::member::model::caller::CallerId;
+use crate::member::model::identity::ClientIdentity;
+use crate::member::record::request::{KeyExcerpt, RequestContext};
 use crate::routes::http::drain_body;
 use crate::services::v2::{self, Permission, Principal, RequestedKeys, Watching, auth};
 use transport::rpc::caller::{Caller, Connection, Entry};
@@ -160,6 +160,6 @@ fn wait(
 ) -> Result<Response<Answer>, Error> {
     let watching = Watching::begin(member, client, principal, keys, parameters.wait_index)?;
     let index = watching.index();
-    let events = PacedBody::responses(member, client, events::body(watching, parameters.stream));
+    let events = events::body(watching, parameters.stream);
     Ok(answer::of_keys(member, StatusCode::OK, index, Answer::Frames(Box::pin(events))))
 }

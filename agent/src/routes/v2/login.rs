@@ -5,7 +5,7 @@ use base64::prelude::BASE64_STANDARD;
 use http::HeaderMap;
 use http::header::AUTHORIZATION;
 
-use crate::member::auth::passwords::Password;
+use crate::member::identify::auth::passwords::Password;
 use crate::services::v2::auth::BasicLogin;
 use transport::rpc::caller::Connection;
 

@@ -14,9 +14,10 @@ use store::MemberId;
 
 use super::{answer, login};
 use crate::config::Url;
-use crate::member::auth::{self, Access, Credentials};
-use crate::member::request::RequestContext;
-use crate::member::{Member, admission};
+use crate::member::Member;
+use crate::member::admit::admission;
+use crate::member::identify::auth::{self, Access, Credentials};
+use crate::member::record::request::RequestContext;
 use crate::routes::http::{drain_body, reply};
 use crate::services::{cluster, v2};
 use transport::rpc::caller::{Caller, Connection, Entry};

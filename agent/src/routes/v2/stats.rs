@@ -11,7 +11,7 @@ use store::v2::json;
 
 use super::answer;
 use crate::member::Member;
-use crate::member::v2::moment;
+use crate::member::execute::v2::moment;
 use transport::rpc::response_body::Answer;
 
 const ALLOWED: &str = "GET";

@@ -8,8 +8,8 @@ use bytes::Bytes;
 use client::password_change::NO_PASSWORD_USER;
 use store::{AuthOp, Op};
 
-use crate::member::auth::authenticator::Issued;
-use crate::member::auth::passwords::Password;
+use crate::member::identify::auth::authenticator::Issued;
+use crate::member::identify::auth::passwords::Password;
 use crate::member::{Member, decode};
 use transport::rpc::frame::Frame;
 use transport::rpc::status::Failure;

@@ -5,8 +5,8 @@ use api::etcdserverpb::ResponseHeader;
 use store::{AuthOp, Op, Reply};
 
 use crate::member::Member;
-use crate::member::auth::Access;
-use crate::member::fault;
+use crate::member::identify::auth::Access;
+use crate::member::model::fault;
 
 /// Longest name of a user or role, in bytes: in a backup it is a key of a bucket (etcd ends its
 /// process when it is given a longer one).

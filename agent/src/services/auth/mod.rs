@@ -9,4 +9,3 @@ pub mod switch;
 pub mod users;
 
 pub use authenticate::authenticate;
-pub(super) use change::propose;

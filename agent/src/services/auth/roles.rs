@@ -13,7 +13,7 @@ use bytes::Bytes;
 use store::{AuthOp, ROOT};
 
 use super::change::{check_name, propose};
-use crate::member::auth::Access;
+use crate::member::identify::auth::Access;
 use crate::member::{Member, decode};
 use crate::services::limits;
 use transport::rpc::frame::Frame;

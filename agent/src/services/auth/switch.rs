@@ -5,7 +5,7 @@ use store::AuthOp;
 
 use super::change;
 use crate::member::Member;
-use crate::member::auth::Access;
+use crate::member::identify::auth::Access;
 use transport::rpc::frame::Frame;
 use transport::rpc::status::Failure;
 

@@ -16,8 +16,8 @@ use client::password_change::{PasswordChangeRequest, PasswordChangeResponse};
 use store::{AuthOp, PasswordHash};
 
 use super::change::{check_name, propose};
-use crate::member::auth::Access;
-use crate::member::auth::passwords::Password;
+use crate::member::identify::auth::Access;
+use crate::member::identify::auth::passwords::Password;
 use crate::member::{Member, decode};
 use transport::rpc::frame::Frame;
 use transport::rpc::status::Failure;

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use raft::MemberInfo;
 
 use super::{member_message, members, urls};
-use crate::member::auth::Access;
+use crate::member::identify::auth::Access;
 use crate::member::{Member, decode};
 use transport::rpc::frame::Frame;
 use transport::rpc::status::Failure;

@@ -4,7 +4,8 @@ use api::etcdserverpb::{Member as MemberMessage, MemberListRequest, MemberListRe
 use bytes::Bytes;
 use raft::MemberInfo;
 
-use crate::member::{Member, admission, decode};
+use crate::member::admit::admission;
+use crate::member::{Member, decode};
 use transport::rpc::frame::Frame;
 use transport::rpc::status::Failure;
 

@@ -14,8 +14,8 @@ use tonic::Code;
 use super::keys::Queue;
 use super::requests::{deletion, deletion_unless_first};
 use crate::member::Member;
-use crate::member::proposal::Submit;
-use crate::member::request::RequestRecorder;
+use crate::member::handle::proposal::Submit;
+use crate::member::record::request::RequestRecorder;
 use crate::services::kv;
 
 /// Removes the key when dropped, unless [`Self::disarm`] was called or the key has become the first of its queue.

@@ -14,8 +14,8 @@ use tonic::Code;
 
 use super::keys::Queue;
 use crate::member::Member;
-use crate::member::auth::Access;
-use crate::member::fault;
+use crate::member::identify::auth::Access;
+use crate::member::model::fault;
 use crate::services::{kv, lease};
 use transport::rpc::frame::{Frame, PREFIX_BYTES};
 use transport::rpc::status::Failure;

@@ -2,7 +2,7 @@
 
 use super::requests;
 use crate::member::Member;
-use crate::member::auth::Access;
+use crate::member::identify::auth::Access;
 use transport::rpc::status::Failure;
 
 /// TTL of the lease granted for a client that supplies none, as in etcd. Only the client renews it, taking

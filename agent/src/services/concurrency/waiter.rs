@@ -15,8 +15,8 @@ use super::keys::Queue;
 use super::requests::{created_at, one_of, op, range_at, txn, unmapped};
 use super::session::session;
 use crate::member::Member;
-use crate::member::auth::Access;
-use crate::member::fault;
+use crate::member::identify::auth::Access;
+use crate::member::model::fault;
 use transport::rpc::status::Failure;
 
 /// A key in a queue. Dropping it removes the key, unless [`Self::keep`] was called or the key is first.

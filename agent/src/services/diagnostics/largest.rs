@@ -7,7 +7,7 @@ use client::usage::{self, DEPTH_DEFAULT, LIMIT_DEFAULT, UsageRequest};
 
 use super::{usage_of_all, usage_v2_of_all};
 use crate::member::Member;
-use crate::member::largest_prefixes::{NamedPrefixes, PrefixSize};
+use crate::member::record::largest_prefixes::{NamedPrefixes, PrefixSize};
 
 /// The status must not wait longer for the scan, or for the scans of clients before it.
 const SCAN_TIME_MAX: Duration = Duration::from_secs(2);

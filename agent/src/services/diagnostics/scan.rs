@@ -8,7 +8,7 @@ use tokio::sync::oneshot;
 
 use super::tally::UsageTally;
 use crate::member::Member;
-use crate::member::fairness::CallerId;
+use crate::member::model::caller::CallerId;
 
 /// Rows read under one hold of the store's lock: some tens of microseconds.
 pub(super) const ROWS_PER_STEP: usize = 1024;

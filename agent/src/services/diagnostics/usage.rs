@@ -10,8 +10,8 @@ use transport::rpc::status::Failure;
 
 use super::scan::{self, ROWS_PER_STEP};
 use super::tally::UsageTally;
-use crate::member::auth::Access;
-use crate::member::fairness::CallerId;
+use crate::member::identify::auth::Access;
+use crate::member::model::caller::CallerId;
 use crate::member::{Member, decode};
 
 /// Answers a `UsageRequest` from the keys that the caller may read. No other key is looked at.

@@ -14,9 +14,9 @@ use transport::rpc::status::Failure;
 
 use super::scan::{self, ROWS_PER_STEP};
 use super::tally::UsageTally;
-use crate::member::auth::Credentials;
-use crate::member::fairness::CallerId;
-use crate::member::request::RequestContext;
+use crate::member::identify::auth::Credentials;
+use crate::member::model::caller::CallerId;
+use crate::member::record::request::RequestContext;
 use crate::member::{Member, decode};
 use crate::services::v2::auth::{self, BasicLogin};
 use crate::services::v2::{Principal, ReadScope, before_hidden_name};

@@ -5,7 +5,7 @@ use api::v3electionpb::{CampaignRequest, CampaignResponse, LeaderKey};
 use bytes::Bytes;
 
 use super::not_leader;
-use crate::member::auth::Access;
+use crate::member::identify::auth::Access;
 use crate::member::{Member, decode};
 use crate::services::concurrency::{self, Queue, Waiter};
 use transport::rpc::frame::Frame;

@@ -4,7 +4,7 @@ use api::v3electionpb::{LeaderRequest, LeaderResponse};
 use bytes::Bytes;
 
 use super::no_leader;
-use crate::member::auth::Access;
+use crate::member::identify::auth::Access;
 use crate::member::{Member, decode};
 use crate::services::concurrency::{self, Queue};
 use transport::rpc::frame::Frame;

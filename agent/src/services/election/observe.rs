@@ -15,11 +15,12 @@ use bytes::Bytes;
 use futures::stream::try_unfold;
 use store::{AuthInfo, Store};
 
-use crate::member::auth::Access;
-use crate::member::request::ClientIdentity;
-use crate::member::traffic::{WatchRegistration, WatchedKeys};
-use crate::member::watch::Follower;
-use crate::member::{Member, caller_limits, decode};
+use crate::member::admit::caller_limits::WatchOrigin;
+use crate::member::execute::watch::Follower;
+use crate::member::identify::auth::Access;
+use crate::member::model::identity::ClientIdentity;
+use crate::member::record::traffic::{WatchRegistration, WatchedKeys};
+use crate::member::{Member, decode};
 use crate::services::concurrency::{self, Queue};
 use transport::rpc::frame::Frame;
 use transport::rpc::read_message;
@@ -43,7 +44,7 @@ pub async fn observe(
     let LeaderRequest { name } = decode(raw)?;
     let queue = Queue::named(&name);
     let access = begin(member, access, &queue).await.map_err(concurrency::unmapped)?;
-    let _slot = caller_limits::reserve_watch(member, client)?;
+    let _slot = member.reserve_watch(client, WatchOrigin::New)?;
     let watched = WatchedKeys::Election(queue.prefix.clone());
     let stream = Stream {
         member: member.clone(),

@@ -5,7 +5,7 @@ use api::v3electionpb::{LeaderKey, ProclaimRequest, ProclaimResponse};
 use bytes::Bytes;
 
 use super::{leader_missing, not_leader};
-use crate::member::auth::Access;
+use crate::member::identify::auth::Access;
 use crate::member::{Member, decode};
 use crate::services::concurrency;
 use transport::rpc::frame::Frame;

@@ -4,7 +4,7 @@ use api::v3electionpb::{LeaderKey, ResignRequest, ResignResponse};
 use bytes::Bytes;
 
 use super::leader_missing;
-use crate::member::auth::Access;
+use crate::member::identify::auth::Access;
 use crate::member::{Member, decode};
 use crate::services::concurrency;
 use transport::rpc::frame::Frame;

@@ -13,7 +13,8 @@ use transport::rpc::frame::Frame;
 use transport::rpc::status::Failure;
 
 pub use self::watch::watch;
-use crate::member::{Member, decode, readiness};
+use crate::member::admit::readiness;
+use crate::member::{Member, decode};
 
 /// The member as a whole.
 const MEMBER: &str = "";

@@ -4,9 +4,10 @@ use api::etcdserverpb::{CompactionRequest, CompactionResponse};
 use bytes::Bytes;
 use store::{CommandKind, Op, Reply};
 
-use crate::member::auth::Access;
-use crate::member::fault;
-use crate::member::{Member, admission};
+use crate::member::Member;
+use crate::member::admit::admission;
+use crate::member::identify::auth::Access;
+use crate::member::model::fault;
 use transport::rpc::frame::Frame;
 use transport::rpc::method::Method;
 use transport::rpc::status::Failure;

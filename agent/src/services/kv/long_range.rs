@@ -14,8 +14,9 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tonic::Code;
 
 use crate::member::Member;
-use crate::member::fairness::{CallerId, Fairness, Size};
-use crate::member::fault;
+use crate::member::admit::fairness::Fairness;
+use crate::member::model::caller::{CallerId, Size};
+use crate::member::model::fault;
 use crate::metrics::request_stages::{self, Stage};
 use transport::backlog::{self, HeldMemory, MemoryPermit};
 use transport::rpc::frame::Frame;

@@ -5,8 +5,8 @@ use store::{CommandKind, Op};
 
 use super::response;
 use crate::member::Member;
-use crate::member::auth::Access;
-use crate::member::fault;
+use crate::member::identify::auth::Access;
+use crate::member::model::fault;
 use crate::services::reply::Reply;
 use transport::rpc::status::Failure;
 

@@ -7,10 +7,12 @@ use store::QuickReadLimits;
 use tokio::time::Instant;
 
 use super::long_range::LongRange;
-use crate::member::auth::Access;
-use crate::member::fairness::{CallerId, Fairness, Size};
-use crate::member::fault;
-use crate::member::{Member, admission, decode};
+use crate::member::admit::admission;
+use crate::member::admit::fairness::Fairness;
+use crate::member::identify::auth::Access;
+use crate::member::model::caller::{CallerId, Size};
+use crate::member::model::fault;
+use crate::member::{Member, decode};
 use crate::services::reply::{Message, Reply};
 use transport::backlog::{self, MemoryPermit};
 use transport::rpc::frame::Frame;

@@ -7,10 +7,11 @@ use api::etcdserverpb::RangeRequest;
 use futures::stream::try_unfold;
 use store::{AuthInfo, RangeChunks, Store};
 
-use crate::member::auth::{Access, Permit};
-use crate::member::fairness::{CallerId, Size};
-use crate::member::fault;
-use crate::member::{Member, admission, decode};
+use crate::member::admit::admission;
+use crate::member::identify::auth::{Access, Permit};
+use crate::member::model::caller::{CallerId, Size};
+use crate::member::model::fault;
+use crate::member::{Member, decode};
 use transport::backlog;
 use transport::rpc::frame::Frame;
 use transport::rpc::read_message;

@@ -9,8 +9,9 @@ use prost::Message;
 use store::{Deferred, Outcome, SharedStore};
 
 use super::long_range::LongRange;
-use crate::member::fairness::CallerId;
-use crate::member::{Member, fault};
+use crate::member::Member;
+use crate::member::model::caller::CallerId;
+use crate::member::model::fault;
 use crate::services::reply::Reply;
 use transport::rpc::frame::Frame;
 use transport::rpc::status::Failure;

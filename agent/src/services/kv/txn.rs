@@ -6,10 +6,11 @@ use bytes::Bytes;
 use store::{Command, CommandKind, Op};
 
 use super::response;
-use crate::member::auth::Access;
-use crate::member::fairness::{CallerId, Size};
-use crate::member::fault;
-use crate::member::{Member, admission};
+use crate::member::Member;
+use crate::member::admit::admission;
+use crate::member::identify::auth::Access;
+use crate::member::model::caller::{CallerId, Size};
+use crate::member::model::fault;
 use crate::metrics::request_stages::{self, Stage};
 use crate::services::reply::Reply;
 use transport::backlog;

@@ -6,9 +6,10 @@ use bytes::Bytes;
 use rand::RngExt;
 use store::{LEASE_TTL_S_MAX, LeaseId, Op, Reply};
 
-use crate::member::auth::Access;
-use crate::member::fault;
-use crate::member::{Member, caller_limits, decode};
+use crate::member::admit::caller_limits;
+use crate::member::identify::auth::Access;
+use crate::member::model::fault;
+use crate::member::{Member, decode};
 use transport::rpc::frame::Frame;
 use transport::rpc::status::Failure;
 

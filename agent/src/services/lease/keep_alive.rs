@@ -19,8 +19,8 @@ use store::LeaseId;
 use tonic::Code;
 
 use super::peer::{numbers, read_numbers};
-use crate::member::auth::Access;
-use crate::member::peer_request::PeerRequest;
+use crate::member::identify::auth::Access;
+use crate::member::model::peer_request::PeerRequest;
 use crate::member::{Member, unparsable};
 use transport::rpc::frame::{Frame, PREFIX_BYTES, encode_into};
 use transport::rpc::method::Method;

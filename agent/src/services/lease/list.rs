@@ -4,7 +4,7 @@ use api::etcdserverpb::{LeaseLeasesResponse, LeaseStatus};
 use store::LeaseId;
 
 use crate::member::Member;
-use crate::member::auth::Access;
+use crate::member::identify::auth::Access;
 use transport::rpc::frame::Frame;
 use transport::rpc::status::Failure;
 

@@ -1,7 +1,7 @@
 //! The Lease service, and the leader's part in it: deadlines.
 //!
 //! Leases live in the replicated store; their deadlines are in the leader's
-//! [`Lessor`](crate::member::lessor::Lessor). A keep-alive is logged only if its lease has a checkpoint.
+//! [`Lessor`](crate::member::execute::lessor::Lessor). A keep-alive is logged only if its lease has a checkpoint.
 
 mod grant;
 mod keep_alive;

@@ -14,7 +14,7 @@ use prost::Message;
 use store::{LeaseId, SharedStore};
 
 use crate::member::Member;
-use crate::member::lessor::Lessor;
+use crate::member::execute::lessor::Lessor;
 
 /// How long a renewal waits for this member to apply, if its lease is unknown or being revoked. The client's other
 /// renewals wait behind it, so this is well below the shortest TTL.

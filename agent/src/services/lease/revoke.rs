@@ -4,8 +4,8 @@ use api::etcdserverpb::LeaseRevokeRequest;
 use bytes::Bytes;
 use store::{LeaseId, Op, Reply};
 
-use crate::member::auth::Access;
-use crate::member::fault;
+use crate::member::identify::auth::Access;
+use crate::member::model::fault;
 use crate::member::{Member, decode};
 use transport::rpc::frame::Frame;
 use transport::rpc::status::Failure;

@@ -4,8 +4,8 @@ use api::etcdserverpb::{LeaseTimeToLiveRequest, LeaseTimeToLiveResponse};
 use bytes::Bytes;
 use store::LeaseId;
 
-use crate::member::auth::Access;
-use crate::member::peer_request::PeerRequest;
+use crate::member::identify::auth::Access;
+use crate::member::model::peer_request::PeerRequest;
 use crate::member::{Member, decode};
 use transport::rpc::frame::Frame;
 use transport::rpc::status::Failure;

@@ -1,31 +1,30 @@
-//! Sets and removes limits by adding and deleting the roles that store them.
-//!
-//! A change takes several commands. Of a target's roles the newest is in force, and roles are deleted oldest first, so
-//! an interrupted change leaves the old or the new state and never revives earlier values.
+//! Sets and removes limits.
 
 use api::Error;
 use api::limits::{LIMITS_MAX, Limit, LimitTarget, LimitValues, ROLE_PREFIX};
-use store::{AuthOp, Op};
+use client::limits::LimitSetResponse;
+use store::Op;
 use tonic::Code;
 use transport::rpc::status::Failure;
 
 use super::invalid;
+use super::list::no_effect;
 use crate::member::Member;
-use crate::member::auth::Access;
+use crate::member::identify::auth::Access;
 
-/// Roles that plain RoleAdd calls may accumulate for one target. [`set_limit`] leaves one.
+/// Roles that plain RoleAdd calls may accumulate for one target.
 const ROLES_PER_TARGET_MAX: usize = 16;
 
-/// In whose name the roles are changed.
+/// In whose name a limit is changed.
 #[derive(Clone, Copy, Debug)]
 pub enum Requester<'a> {
-    /// A client, which needs the root role at every step.
+    /// A client, which needs the root role.
     Client(&'a Access),
     /// The admin socket, which needs no credentials.
     AdminSocket,
 }
 
-/// Puts `limit` in force, and returns the values that it replaces.
+/// Puts `limit` in force.
 ///
 /// # Errors
 /// `InvalidArgument`; `FailedPrecondition` if a member lacks support or there are [`LIMITS_MAX`] limits;
@@ -34,49 +33,40 @@ pub async fn set_limit(
     member: &Member,
     requester: Requester<'_>,
     limit: &Limit,
-) -> Result<Option<LimitValues>, Failure> {
+) -> Result<LimitSetResponse, Failure> {
     limit.check().map_err(invalid)?;
-    let target = &limit.target;
     requester.catch_up(member).await?;
-    check_may_set(member, target).await?;
-    // First too, so that repeated interruptions cannot accumulate roles.
-    delete_superseded(member, requester, target).await?;
-    let (previous, roles) = stored(member, target);
-    if previous == Some(limit.values) {
-        // A change of roles would invalidate every JWT.
-        return Ok(previous);
+    check_count(member, &limit.target)?;
+    let (previous, had_rows) =
+        member.store.read(|store| (store.limits().get(&limit.target), store.limits().has_rows()));
+    let is_change = previous != Some(limit.values);
+    if is_change {
+        requester.propose(member, limit.clone()).await?;
+        tracing::info!(limit = %limit.target, values = ?limit.values, "set a limit");
     }
-    let name = limit.role_name(next_generation(member, &roles)?);
-    match requester.propose(member, AuthOp::RoleAdd { name }).await {
-        Ok(()) | Err(Error::RoleAlreadyExist) => {}
-        Err(error) => return Err(error.into()),
-    }
-    tracing::info!(limit = %target, values = ?limit.values, "set a limit");
-    if let Err(error) = delete_superseded(member, requester, target).await {
-        tracing::warn!(limit = %target, %error, "cannot delete the role of a replaced limit; the role has no effect");
-    }
-    Ok(previous)
+    let no_effect = no_effect(member, &limit.target).to_owned();
+    Ok(LimitSetResponse { previous, no_effect, ends_rollback: is_change && !had_rows })
 }
 
-/// Removes the limit of `target`, if there is one, and returns its values. Works with members of any release.
+/// Removes the limit of `target`, if there is one, and returns its values.
 ///
 /// # Errors
-/// `PermissionDenied`, and those of a proposal.
+/// As [`set_limit`].
 pub async fn remove_limit(
     member: &Member,
     requester: Requester<'_>,
     target: &LimitTarget,
 ) -> Result<Option<LimitValues>, Failure> {
     requester.catch_up(member).await?;
-    let (previous, roles) = stored(member, target);
-    delete(member, requester, roles).await?;
+    let previous = member.store.read(|store| store.limits().get(target));
     if previous.is_some() {
+        requester.propose(member, Limit::removal(target.clone())).await?;
         tracing::info!(limit = %target, "removed a limit");
     }
     Ok(previous)
 }
 
-/// Applies the checks of [`set_limit`] to a plain RoleAdd of a reserved name. Any other name passes.
+/// Checks a RoleAdd of a reserved name, with which the tools of release 0.5 copy a limit. Any other name passes.
 ///
 /// # Errors
 /// As [`set_limit`].
@@ -86,7 +76,7 @@ pub async fn check_new_role(member: &Member, name: &str) -> Result<(), Failure> 
     }
     let (Limit { target, .. }, _) = Limit::from_role_name(name).map_err(invalid)?;
     member.node.read_index().await?;
-    let (_, roles) = stored(member, &target);
+    let roles = member.store.read(|store| store.limits().roles(&target));
     if roles.iter().any(|(_, role)| role == name) {
         return Err(Error::RoleAlreadyExist.into());
     }
@@ -95,7 +85,7 @@ pub async fn check_new_role(member: &Member, name: &str) -> Result<(), Failure> 
             "{target} already has {ROLES_PER_TARGET_MAX} roles; use quoratectl limit set, which deletes the old roles"
         )));
     }
-    check_may_set(member, &target).await
+    check_count(member, &target)
 }
 
 impl Requester<'_> {
@@ -108,18 +98,18 @@ impl Requester<'_> {
         }
     }
 
-    async fn propose(self, member: &Member, op: AuthOp) -> Result<(), Error> {
+    async fn propose(self, member: &Member, limit: Limit) -> Result<(), Failure> {
+        member.node.check_limit_support().await.map_err(|error| refusal(error.text()))?;
+        let op = Op::Limit(Box::new(limit));
         match self {
-            Self::Client(access) => {
-                crate::services::auth::propose(member, access, op).await.map(drop)
-            }
-            Self::AdminSocket => member.node.propose_op(Op::Auth(op)).await.map(drop),
-        }
+            Self::Client(access) => member.propose(access, member.command_of(access, op)?).await?,
+            Self::AdminSocket => member.node.propose_op(op).await?,
+        };
+        Ok(())
     }
 }
 
-async fn check_may_set(member: &Member, target: &LimitTarget) -> Result<(), Failure> {
-    member.node.check_limit_support().await.map_err(|error| refusal(error.text()))?;
+fn check_count(member: &Member, target: &LimitTarget) -> Result<(), Failure> {
     let is_full = member
         .store
         .read(|store| store.limits().len() >= LIMITS_MAX && store.limits().get(target).is_none());
@@ -131,48 +121,6 @@ async fn check_may_set(member: &Member, target: &LimitTarget) -> Result<(), Fail
     Ok(())
 }
 
-/// The values in force, and the target's roles with their generations, oldest first.
-fn stored(member: &Member, target: &LimitTarget) -> (Option<LimitValues>, Vec<(u64, String)>) {
-    member.store.read(|store| (store.limits().get(target), store.limits().roles(target)))
-}
-
-/// At least the auth revision, which every change of roles raises. If the count restarted after a removal, the delayed
-/// deletion of an old role could hit a new role of the same name.
-fn next_generation(member: &Member, roles: &[(u64, String)]) -> Result<u64, Failure> {
-    let newest = roles.last().map_or(0, |(generation, _)| *generation);
-    let Some(next) = newest.checked_add(1) else {
-        return Err(refusal(
-            "its role has the highest possible generation; remove the limit first",
-        ));
-    };
-    Ok(next.max(member.store.auth_revision()))
-}
-
-/// Keeps only the role in force, which may be that of a concurrent request.
-async fn delete_superseded(
-    member: &Member,
-    requester: Requester<'_>,
-    target: &LimitTarget,
-) -> Result<(), Error> {
-    let (_, mut roles) = stored(member, target);
-    roles.pop();
-    delete(member, requester, roles).await
-}
-
-async fn delete(
-    member: &Member,
-    requester: Requester<'_>,
-    roles: Vec<(u64, String)>,
-) -> Result<(), Error> {
-    for (_, name) in roles {
-        match requester.propose(member, AuthOp::RoleDelete { name }).await {
-            Ok(()) | Err(Error::RoleNotFound) => {}
-            Err(error) => return Err(error),
-        }
-    }
-    Ok(())
-}
-
 fn refusal(reason: &str) -> Failure {
-    Failure::new(Code::FailedPrecondition, format!("etcdserver: cannot set the limit: {reason}"))
+    Failure::new(Code::FailedPrecondition, format!("etcdserver: cannot change the limit: {reason}"))
 }

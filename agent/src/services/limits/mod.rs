@@ -9,15 +9,15 @@ use std::fmt::Display;
 
 use api::limits::Limit;
 use bytes::Bytes;
-use client::limits::{LimitRemoveRequest, LimitRemoveResponse, LimitSetRequest, LimitSetResponse};
+use client::limits::{LimitRemoveRequest, LimitRemoveResponse, LimitSetRequest};
 use tonic::Code;
 use transport::rpc::caller::Caller;
 use transport::rpc::frame::Frame;
 use transport::rpc::status::Failure;
 
 pub use self::change::{Requester, check_new_role, remove_limit, set_limit};
-pub use self::list::{is_stale, list};
-use crate::member::auth::Access;
+pub use self::list::{answer_peer, list, list_for_cluster};
+use crate::member::identify::auth::Access;
 use crate::member::{Member, decode};
 
 /// Answers a `LimitSetRequest`.
@@ -33,8 +33,7 @@ pub async fn set(
     let LimitSetRequest { target, values } = decode(raw)?;
     let limit = Limit { target: target.parse().map_err(invalid)?, values };
     // Boxed, so that it does not enlarge the future of every unary call.
-    let previous = Box::pin(set_limit(member, Requester::Client(access), &limit)).await?;
-    Ok(Frame::encode(&LimitSetResponse { previous }))
+    Ok(Frame::encode(&Box::pin(set_limit(member, Requester::Client(access), &limit)).await?))
 }
 
 /// Answers a `LimitRemoveRequest`.

@@ -6,9 +6,9 @@ use api::etcdserverpb::{AlarmMember, AlarmRequest, AlarmResponse, AlarmType};
 use bytes::Bytes;
 use store::{Op, Reply};
 
-use crate::member::admission::admit_voter;
-use crate::member::auth::Access;
-use crate::member::fault;
+use crate::member::admit::admission::admit_voter;
+use crate::member::identify::auth::Access;
+use crate::member::model::fault;
 use crate::member::{Member, decode};
 use transport::rpc::frame::Frame;
 use transport::rpc::status::Failure;

@@ -8,9 +8,9 @@ use client::details::{
 };
 
 use crate::member::Member;
-use crate::member::auth::Access;
-use crate::member::certificates::now;
-use crate::member::health::{Survey, advice};
+use crate::member::identify::auth::Access;
+use crate::member::identify::certificates::now;
+use crate::member::status::health::{Survey, advice};
 
 /// Handles Quorate's fields of a `StatusRequest`. The response is empty unless the client asked for details.
 ///

@@ -6,8 +6,8 @@ use api::etcdserverpb::{DowngradeRequest, DowngradeResponse};
 use bytes::Bytes;
 use store::Op;
 
-use crate::member::auth::Access;
-use crate::member::version::{Version, agreed};
+use crate::member::identify::auth::Access;
+use crate::member::model::version::{Version, agreed};
 use crate::member::{Member, decode};
 use transport::rpc::frame::Frame;
 use transport::rpc::status::Failure;

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use store::HashKv;
 use tokio::time::Instant;
 
-use crate::member::fault;
+use crate::member::model::fault;
 use crate::member::{Member, decode};
 use transport::rpc::frame::Frame;
 use transport::rpc::status::Failure;

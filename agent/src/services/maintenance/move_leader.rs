@@ -5,7 +5,7 @@ use api::etcdserverpb::{MoveLeaderRequest, MoveLeaderResponse};
 use bytes::Bytes;
 use store::MemberId;
 
-use crate::member::auth::Access;
+use crate::member::identify::auth::Access;
 use crate::member::{Member, decode};
 use transport::rpc::frame::Frame;
 use transport::rpc::status::Failure;

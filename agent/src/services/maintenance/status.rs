@@ -9,9 +9,10 @@ use prost::Message;
 use store::MemberId;
 
 use super::{details, v2_backup};
-use crate::member::auth::Access;
-use crate::member::database_size::DatabaseSize;
-use crate::member::{Member, decode, health};
+use crate::member::identify::auth::Access;
+use crate::member::status::database_size::DatabaseSize;
+use crate::member::status::health;
+use crate::member::{Member, decode};
 use transport::rpc::caller::Caller;
 use transport::rpc::frame::Frame;
 use transport::rpc::status::Failure;
@@ -58,7 +59,7 @@ pub async fn status(
         db_size_in_use: signed(size.in_use_bytes),
         is_learner: status.is_learner(),
         storage_version: versions.0.unwrap_or_else(|| STORAGE_VERSION.to_owned()),
-        db_size_quota: signed(member.quota.bytes()),
+        db_size_quota: signed(member.space.quota.bytes()),
         downgrade_info: Some(downgrade_info(versions.1)),
     };
     // Concatenated protobuf messages decode as one message with the fields of all.

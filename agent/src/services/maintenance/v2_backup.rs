@@ -10,7 +10,7 @@ use transport::rpc::frame::Frame;
 use transport::rpc::status::Failure;
 
 use crate::member::Member;
-use crate::member::auth::passwords::Password;
+use crate::member::identify::auth::passwords::Password;
 use crate::services::v2::auth::{self, BasicLogin};
 use crate::services::v2::{Permission, Principal};
 

@@ -9,7 +9,7 @@ use store::{LeaseId, Op, Reply};
 
 use super::LockError;
 use crate::member::Member;
-use crate::member::fault;
+use crate::member::model::fault;
 use crate::services::concurrency;
 
 /// The state of a lock when it was read.

@@ -9,7 +9,7 @@ use store::{Op, Reply};
 use super::state::{LockState, end_lease};
 use super::{LockError, key};
 use crate::member::Member;
-use crate::member::fault;
+use crate::member::model::fault;
 use crate::services::lease;
 
 /// Maximum number of attempts when the lock changes concurrently.

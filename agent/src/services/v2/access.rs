@@ -14,9 +14,9 @@ use std::borrow::Cow;
 use store::v2::{Error, ErrorCode, Index, Path};
 
 use super::auth::{self, BasicLogin, GUEST, ROOT, Role, User};
-use crate::member::auth::{Access, Credentials, identify};
-use crate::member::request::RequestContext;
-use crate::member::{Member, caller_limits};
+use crate::member::identify::auth::{Access, Credentials, identify};
+use crate::member::record::request::RequestContext;
+use crate::member::{Call, Member};
 
 /// etcd's cause.
 const INSUFFICIENT: &str = "Insufficient credentials";
@@ -96,12 +96,35 @@ impl ReadScope {
     }
 }
 
+struct V2Call<'a> {
+    credentials: &'a Credentials,
+    login: &'a BasicLogin,
+    is_for_keys: bool,
+}
+
+impl Call for V2Call<'_> {
+    type Identity = Principal;
+    type Error = Error;
+
+    async fn identify(
+        &self,
+        member: &Member,
+        context: &mut RequestContext<'_>,
+    ) -> Result<Principal, Error> {
+        Principal::identify(member, context, self.credentials, self.login).await
+    }
+
+    fn is_exempt(&self, _: &Member) -> bool {
+        !self.is_for_keys
+    }
+}
+
 impl Principal {
     /// Authenticates a request with the credentials that apply, and checks the permission. A request for keys is
     /// subject to its caller's rates.
     ///
     /// # Errors
-    /// `Unauthorized`, those of [`caller_limits::admit`], and those of a linearizable read.
+    /// `Unauthorized`, those of [`Member::admit`], and those of a linearizable read.
     pub async fn admit(
         member: &Member,
         context: &mut RequestContext<'_>,
@@ -109,10 +132,8 @@ impl Principal {
         login: &BasicLogin,
         permission: Permission<'_>,
     ) -> Result<Self, Error> {
-        let principal = Self::identify(member, context, credentials, login).await?;
-        if matches!(permission, Permission::Key { .. }) && caller_limits::exist(member) {
-            Box::pin(caller_limits::admit(member, context)).await?;
-        }
+        let is_for_keys = matches!(permission, Permission::Key { .. });
+        let principal = member.admit(&V2Call { credentials, login, is_for_keys }, context).await?;
         principal.check(member, permission)?;
         Ok(principal)
     }

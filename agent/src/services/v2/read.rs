@@ -7,9 +7,10 @@ use store::v2::{Error, Listing, Path, json};
 use transport::backlog::{self, MemoryPermit};
 
 use super::Answer;
-use crate::member::fairness::{CallerId, Size};
-use crate::member::v2::now;
-use crate::member::{Member, admission};
+use crate::member::Member;
+use crate::member::admit::admission;
+use crate::member::execute::v2::now;
+use crate::member::model::caller::{CallerId, Size};
 
 /// Nodes that may be listed and written out on an asynchronous thread, as for ranges of v3.
 const QUICK_NODES_MAX: usize = 1024;

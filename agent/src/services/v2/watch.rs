@@ -6,9 +6,10 @@ use store::v2::{Error, Event, Index, Wait};
 
 use super::access::{Permission, Principal, RequestedKeys};
 use super::first_index::watch_start;
-use crate::member::request::ClientIdentity;
-use crate::member::traffic::{WatchRegistration, WatchedKeys};
-use crate::member::{Member, caller_limits};
+use crate::member::Member;
+use crate::member::admit::caller_limits::WatchOrigin;
+use crate::member::model::identity::ClientIdentity;
+use crate::member::record::traffic::{WatchRegistration, WatchedKeys};
 
 /// Maximum concurrent v2 watches per member. Each takes a few hundred bytes here, plus the memory of an
 /// idle connection.
@@ -43,7 +44,7 @@ impl Watching {
         if waiters.waiting() >= WATCHES_MAX {
             return Err(api::Error::TooManyRequests.into());
         }
-        let _slot = caller_limits::reserve_watch(member, client)?;
+        let _slot = member.reserve_watch(client, WatchOrigin::New)?;
         let since = since.map(|since| watch_start(member, since));
         let (path, recursive) = (&keys.path, keys.recursive);
         let wait = waiters.wait(&member.store, path, recursive, since)?;

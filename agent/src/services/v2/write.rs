@@ -7,11 +7,13 @@ use transport::backlog::MemoryPermit;
 
 use super::access::{Permission, Principal, refused};
 use super::{Answer, first_index};
-use crate::member::auth::Access;
-use crate::member::fairness::CallerId;
-use crate::member::proposal::Rechecked;
-use crate::member::v2::now;
-use crate::member::{Member, admission, fault, quota};
+use crate::member::Member;
+use crate::member::admit::{admission, quota};
+use crate::member::execute::v2::now;
+use crate::member::handle::proposal::Rechecked;
+use crate::member::identify::auth::Access;
+use crate::member::model::caller::CallerId;
+use crate::member::model::fault;
 
 /// Bytes of directory paths that one write may create. Each directory stores its whole path, so a
 /// long, deep key takes up to 128 times its length.

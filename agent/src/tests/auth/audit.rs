@@ -14,7 +14,7 @@ use transport::rpc::method::Method;
 
 use super::v2::{basic, enable_v2, status};
 use super::world::{AuthFixture, Nothing, change_password, put, range, txn};
-use crate::member::audit::planned_revocations;
+use crate::member::model::write_trail::planned_revocations;
 use crate::tests::client::{TestMember, eventually};
 
 struct Audited {

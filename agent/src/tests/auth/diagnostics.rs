@@ -8,8 +8,7 @@ use transport::rpc::method::Method;
 
 use super::v2::{basic, enable_v2, status};
 use super::world::{AuthFixture, Client, DENIED, text};
-use crate::member::fairness::{CallerId, Size};
-use crate::member::request::RequestContext;
+use crate::member::model::caller::{CallerId, Size};
 use crate::tests::client::{Refusal, TestMember, eventually};
 use crate::tests::v2::watch;
 
@@ -127,7 +126,7 @@ async fn dropped_request_counts_as_canceled_in_the_metrics_and_in_top() {
     let member = test.lifecycle.member().expect("a member");
     let (connection, headers) = (Connection::default(), http::HeaderMap::new());
     for method in [Method::Put, Method::Snapshot] {
-        drop(RequestContext::of_call(&member, method, &Caller::grpc(&connection, &headers)));
+        drop(member.begin_call(method, &Caller::grpc(&connection, &headers)));
     }
     let metrics = test.http(http::Method::GET, "/metrics").await.2;
     for method in ["Put", "Snapshot"] {

@@ -10,7 +10,7 @@ use tokio::task::unconstrained;
 use transport::rpc::method::Method;
 
 use super::world::{AuthFixture, put};
-use crate::member::fairness::CallerId;
+use crate::member::model::caller::CallerId;
 use crate::tests::client::eventually;
 
 const FLOOD_WRITES: usize = 20;

@@ -6,7 +6,7 @@ use store::{AuthInfo, AuthOp, Change, Command, Op, PasswordHash, Store};
 
 use super::signed::{ES256, flag};
 use super::world::{AuthFixture, INVALID_TOKEN, OLD_REVISION, put, range, text};
-use crate::member::auth::{self, Access, Credentials};
+use crate::member::identify::auth::{self, Access, Credentials};
 
 const INVALID: Error = Error::InvalidAuthToken;
 

@@ -13,7 +13,7 @@ use bytes::Bytes;
 use prost::Message;
 
 use super::world::{AuthFixture, Client, INVALID_TOKEN, change_password, range, txn};
-use crate::member::auth::{self, Access, Credentials};
+use crate::member::identify::auth::{self, Access, Credentials};
 use crate::services::{auth as auth_service, cluster, kv, lease, lock, maintenance};
 use crate::tests::client::eventually;
 use transport::rpc::method::Method;

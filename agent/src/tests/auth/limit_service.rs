@@ -47,22 +47,35 @@ fn roles(world: &AuthFixture) -> Vec<(u64, String)> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn concurrent_and_interrupted_sets_leave_one_role() {
+async fn changes_leave_no_role_and_keep_the_auth_revision() {
     let world = AuthFixture::with_users(&[]).await;
     let root = world.user("root").await;
-    assert_eq!(set(&root, 1).await, None);
-    let first = roles(&world);
-    assert_eq!((set(&root, 1).await, roles(&world)), (Some(1), first.clone()));
-    assert_eq!((remove(&root).await, remove(&root).await), (Some(1), None));
-    set(&root, 1).await;
-    assert_ne!(roles(&world), first, "a delayed deletion must not hit the new role");
-
-    join_all([2, 3, 3, 4].map(|count| set(&root, count))).await;
-    assert_eq!(roles(&world).len(), 1);
     root.add_role(&keys(5).role_name(1000)).await;
-    assert_eq!((set(&root, 6).await, roles(&world).len()), (Some(5), 1));
+    let auth_revision = world.member.store.auth_revision();
+    assert_eq!((set(&root, 1).await, roles(&world)), (Some(5), Vec::new()));
+    assert_eq!((remove(&root).await, remove(&root).await), (Some(1), None));
+    join_all([2, 3, 3, 4].map(|count| set(&root, count))).await;
+    assert_eq!(world.member.store.auth_revision(), auth_revision);
     root.put("/secret/a").await.expect("within the limit");
     world.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn limit_on_a_user_says_if_it_can_match_nobody() {
+    let without_auth = AuthFixture::start(&[]).await;
+    let with_auth = AuthFixture::with_users(&[]).await;
+    for (client, name, expected) in [
+        (without_auth.nobody(), "alice", "authentication is disabled"),
+        (with_auth.user("root").await, "typo", "no user has this name"),
+        (with_auth.user("root").await, "alice", ""),
+    ] {
+        let limit = Limit::from_text(&format!("leases=1/user={name}")).expect("a limit");
+        let request = LimitSetRequest::from(&limit);
+        let set: LimitSetResponse = client.call(Method::LimitSet, &request).await.expect("set");
+        assert_eq!(set.no_effect.split([',', ';']).next(), Some(expected));
+    }
+    without_auth.stop().await;
+    with_auth.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -76,8 +89,6 @@ async fn reserved_roles_are_validated_and_bounded_and_can_always_be_removed() {
         root.add_role(&keys(0).role_name(u64::MAX - age)).await;
     }
     assert!(refused(keys(0).role_name(1)).await.contains("already has 16 roles"));
-    let text = root.refused(Method::LimitSet, &LimitSetRequest::from(&keys(1))).await;
-    assert!(text.contains("remove the limit first"), "{text}");
     assert_eq!(remove(&root).await, Some(0));
     root.put("/secret/a").await.expect("no limit");
     world.stop().await;
@@ -141,18 +152,18 @@ async fn usage_is_for_root_and_the_finding_names_no_target() {
     assert_eq!((usage.keys, usage.refused_recently, usage.is_near), (1, 1, true));
     let after = Some(TargetName::from(&target()));
     let next_page = list(&root, LimitListRequest { after, ..Default::default() }).await;
-    assert_eq!(next_page, LimitListResponse::default());
+    assert!(next_page.limits.is_empty() && !next_page.has_more);
 
     let request = FindingsRequest { wants_findings: true };
     let status: FindingsResponse = idle.call(Method::Status, &request).await.expect("any user");
     let finding = status.findings.iter().find(|finding| finding.kind == "limit").expect("found");
     assert!(!finding.message.contains("secret"), "{finding:?}");
-    assert_eq!(crate::member::limit_report::counts(&world.member).exceeded, 1);
+    assert_eq!(crate::member::status::limit_report::counts(&world.member).exceeded, 1);
 
     enable_v2(&world, &token).await;
     for (password, expected) in [("root", (true, 0)), ("v2", (false, 1))] {
         let v2_login = V2Query::with_login(Some(&("root".into(), password.into())));
-        let page = list(&root, LimitListRequest { v2_login, after: None }).await;
+        let page = list(&root, LimitListRequest { v2_login, ..Default::default() }).await;
         assert_eq!((page.is_v2_withheld, page.limits[0].usage.keys), expected);
     }
     root.put("/other").await.expect("another prefix");

@@ -12,7 +12,7 @@ pub(super) const ES256: &str =
     "sign-method=ES256,priv-key=@p256-sec1.pem,pub-key=@p256.pub.pem,ttl=5m";
 
 pub(super) fn flag(options: &str) -> String {
-    let data = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/member/auth/jwt/testdata");
+    let data = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/member/identify/auth/jwt/testdata");
     format!("--auth-token=jwt,{}", options.replace('@', &format!("{}/", data.display())))
 }
 

@@ -12,10 +12,11 @@ use tokio::task::unconstrained;
 use transport::rpc::caller::{Caller, Connection, Entry};
 
 use super::world::AuthFixture;
-use crate::member::audit::AuditClass;
-use crate::member::auth::Credentials;
-use crate::member::fairness::CallerId;
-use crate::member::request::{Api, ClientIdentity, RequestContext};
+use crate::member::identify::auth::Credentials;
+use crate::member::model::audit_event::AuditClass;
+use crate::member::model::caller::CallerId;
+use crate::member::model::identity::{Api, ClientIdentity};
+use crate::member::record::request::RequestContext;
 use crate::services::v2::auth::BasicLogin;
 use crate::services::v2::{self, Permission, Principal, RequestedKeys};
 use crate::tests::v2::{line, watch};

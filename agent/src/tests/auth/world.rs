@@ -23,7 +23,6 @@ use prost::Message;
 use tokio::sync::mpsc;
 
 use crate::member::Member;
-use crate::member::request::RequestContext;
 use crate::routes::grpc;
 use crate::routes::unary_call;
 use crate::tests::client::{DEADLINE, Refusal, TestMember};
@@ -132,7 +131,7 @@ impl Client<'_> {
     ) -> Result<A, Refusal> {
         let raw = Bytes::from(request.encode_to_vec());
         let caller = self.caller();
-        let mut context = RequestContext::of_call(self.member, method, &caller);
+        let mut context = self.member.begin_call(method, &caller);
         let answer = grpc::respond(self.member, method, &caller, &mut context, raw);
         let answer = tokio::time::timeout(DEADLINE, answer).await.expect("in time");
         unary_call::finish(self.member, &mut context, &answer, Default::default());

@@ -6,6 +6,7 @@ use std::io::{self, BufRead, BufReader, Read, Seek, Write};
 use std::path::{Path, PathBuf};
 
 use api::authpb;
+use api::limits::Limit;
 use api::mvccpb::KeyValue;
 use prost::Message;
 use store::{Record, RecordView, Revision, Role, RowKind, User};
@@ -44,6 +45,24 @@ pub struct Trailer {
     /// The changes of v2 data; absent if the server does not provide them.
     #[prost(message, optional, tag = "5")]
     pub v2: Option<V2Changes>,
+    /// All limits, present only if they have changed and none is stored as a role.
+    #[prost(message, optional, tag = "6")]
+    pub limits: Option<LimitRoles>,
+}
+
+/// The limits, in the form that a snapshot file has them.
+#[derive(Clone, PartialEq, Message)]
+pub struct LimitRoles {
+    /// One role name for each limit.
+    #[prost(string, repeated, tag = "1")]
+    pub names: Vec<String>,
+}
+
+impl LimitRoles {
+    /// A checksum that changes when the limits do.
+    pub fn checksum(&self) -> u32 {
+        crc32c::crc32c(&self.encode_to_vec())
+    }
 }
 
 /// All users and roles.
@@ -109,6 +128,13 @@ impl Trailer {
 }
 
 impl AuthState {
+    pub(crate) fn replace_limits(&mut self, limits: LimitRoles) {
+        let is_limit = |name: &str| Limit::from_role_name(name).is_ok();
+        self.roles.retain(|role| !str::from_utf8(&role.name).is_ok_and(is_limit));
+        let role = |name: String| authpb::Role { name: name.into(), key_permission: Vec::new() };
+        self.roles.extend(limits.names.into_iter().map(role));
+    }
+
     /// Reads the auth state from a full backup.
     ///
     /// # Errors

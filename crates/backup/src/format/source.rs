@@ -102,6 +102,9 @@ impl<'a> Source<'a> {
             if let Some(auth) = trailer.auth {
                 self.auth = auth;
             }
+            if let Some(limits) = trailer.limits {
+                self.auth.replace_limits(limits);
+            }
             self.v2
                 .apply(trailer.v2)
                 .map_err(|error| ReadError::content(&point.increments, error.to_string()))?;

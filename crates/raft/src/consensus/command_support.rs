@@ -32,6 +32,9 @@ const ANSWER_LIMIT: Duration = Duration::from_millis(500);
 pub(crate) fn answer(releases: &PeerReleases, question: &[u8]) -> Bytes {
     let answer = match question {
         [] => 0,
+        [limits::ENFORCES_LIMITS] => 1,
+        // Unknown, so the sender relies on its own memory of that member.
+        [limits::ENFORCES_LIMITS, ..] => 0,
         [limits::LIMITS, member @ ..] => limits::answer(releases, member),
         [kind] => u8::from(CommandKind::is_known(*kind)),
         [_, member @ ..] => <[u8; 8]>::try_from(member)

@@ -27,7 +27,8 @@ pub struct MemberInfo {
 }
 
 impl MemberInfo {
-    pub(crate) fn is_started(&self) -> bool {
+    /// Whether the member has published its name or client URLs.
+    pub fn is_started(&self) -> bool {
         !self.name.is_empty() || !self.client_urls.is_empty()
     }
 }

@@ -150,8 +150,8 @@ impl Node {
         Box::pin(self.shared.propagate())
     }
 
-    /// Checks that every member enforces limits. A member that is down passes if its last handshakes showed support, or
-    /// if the cluster has a limit already.
+    /// Checks that every member can apply a change of a limit. A member that is down passes if its last handshakes showed support, or
+    /// if the table has a limit already.
     ///
     /// # Errors
     /// `Unimplemented` for a member of an earlier release, and `Unavailable` for one that is down. The text names it.

@@ -260,8 +260,8 @@ impl LocalMember {
             to: target,
             answers_echo: true,
         };
-        let supports_limits = true;
-        [hello.to_bytes(), self.log_summary(), supports_limits.to_bytes()].concat().into()
+        let (enforces_limits, knows_limit_command) = (true.to_bytes(), true.to_bytes());
+        [hello.to_bytes(), self.log_summary(), enforces_limits, knows_limit_command].concat().into()
     }
 
     /// Where a member is reached.

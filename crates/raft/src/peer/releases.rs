@@ -1,4 +1,4 @@
-//! Which peers ran release 0.1 or lacked limits at their last handshake, so that the answer outlasts a peer's outage.
+//! Which peers ran release 0.1 or lacked the limit command at their last handshake, so that the answer outlasts a peer's outage.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -39,7 +39,7 @@ impl Release {
 #[derive(Default)]
 pub(crate) struct PeerReleases {
     releases: Mutex<BTreeMap<u64, Release>>,
-    /// Saved in lines of their own, which release 0.4 skips.
+    /// Saved in lines of their own, which earlier releases skip.
     limit_support: Mutex<BTreeMap<u64, bool>>,
     changed: Notify,
 }
@@ -58,7 +58,7 @@ impl PeerReleases {
         }
     }
 
-    /// Whether the member enforced limits at its last handshake; `None` if that is not known.
+    /// Whether the member knew the limit command at its last handshake; `None` if that is not known.
     pub(crate) fn supports_limits(&self, member: u64) -> Option<bool> {
         self.limit_support.lock().get(&member).copied()
     }
@@ -76,7 +76,7 @@ impl PeerReleases {
             |(member, release): (&u64, &Release)| format!("{member:016x} {}\n", *release as u8);
         let mut lines: String = self.releases.lock().iter().map(line).collect();
         for (member, is_supported) in self.limit_support.lock().iter() {
-            lines += &format!("{member:016x} limits={is_supported}\n");
+            lines += &format!("{member:016x} limit-command={is_supported}\n");
         }
         lines
     }
@@ -91,7 +91,7 @@ impl PeerReleases {
         };
         self.releases.lock().extend(lines.lines().filter_map(parse).take(PEERS_MAX));
         let parse = |line: &str| {
-            let (member, is_supported) = line.split_once(" limits=")?;
+            let (member, is_supported) = line.split_once(" limit-command=")?;
             Some((u64::from_str_radix(member, 16).ok()?, is_supported.parse::<bool>().ok()?))
         };
         self.limit_support.lock().extend(lines.lines().filter_map(parse).take(PEERS_MAX));
@@ -110,10 +110,11 @@ impl LocalMember {
     }
 }
 
-/// Reads the flag that follows the log summary of a handshake. Releases 0.1 to 0.4 end before it.
+/// Reads the second flag after the log summary of a handshake. Releases before 0.6 end before it.
 fn announces_limits(mut rest: Bytes) -> bool {
     Vec::<HighWaterMark>::parse(&mut rest).is_ok()
         && HistoryReport::parse(&mut rest).is_ok()
+        && bool::parse(&mut rest).is_ok()
         && bool::parse(&mut rest).unwrap_or(false)
 }
 

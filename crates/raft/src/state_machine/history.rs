@@ -22,6 +22,7 @@ pub(crate) fn is_client_write(command: &Command) -> bool {
         | Op::MemberAttributes(_)
         | Op::ClusterVersion(_)
         | Op::MembershipRecord(_)
+        | Op::Limit(_)
         | Op::Downgrade(_) => false,
     }
 }

@@ -338,10 +338,10 @@ fn a_database_of_a_newer_release_is_refused() {
     let temporary = directory();
     open(&temporary).close();
     let connection = schema::open_writer(&files::state_path(temporary.path(), 1)).unwrap();
-    connection.pragma_update(None, "user_version", 3).unwrap();
+    connection.pragma_update(None, "user_version", 4).unwrap();
     drop(connection);
     let error = Backend::open(BackendOptions::new(temporary.path())).err().expect("refused");
-    assert!(matches!(error, BackendError::Version { version: 3, .. }), "{error}");
+    assert!(matches!(error, BackendError::Version { version: 4, .. }), "{error}");
 }
 
 impl Shared {

@@ -92,6 +92,7 @@ impl<'a> Transaction<'a> {
             }
             Change::Downgrade(None) => schema::remove_meta(self.connection, schema::META_DOWNGRADE),
             Change::Auth(change) => auth::write(self.connection, change),
+            Change::Limit(limit) => schema::limits::write(self.connection, limit),
             Change::V2(applied) => {
                 self.v2.add(applied);
                 Ok(())

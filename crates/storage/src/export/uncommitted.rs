@@ -30,6 +30,8 @@ pub(super) struct Uncommitted {
     pub leases: Changed<u64, i64>,
     pub users: Changed<String, Vec<u8>>,
     pub roles: Changed<String, Vec<u8>>,
+    /// By target, as in the table.
+    pub limits: Changed<String, Vec<u8>>,
     /// By member ID and kind.
     pub alarms: Changed<(u64, i32), ()>,
     pub members: Changed<MemberId, MemberAttributes>,
@@ -69,6 +71,11 @@ impl Uncommitted {
             Change::MemberRemoved(id) => _ = self.members.insert(id, None),
             Change::ClusterVersion(version) => self.cluster_version = Some(version),
             Change::Auth(change) => self.add_auth(change),
+            Change::Limit(limit) => {
+                let row =
+                    if limit.is_removal() { None } else { Some(limit.to_text().into_bytes()) };
+                self.limits.insert(limit.target.to_text(), row);
+            }
             Change::V2(applied) => self.add_v2(&applied),
             // An export leaves out compacted rows by itself, and has neither remaining TTLs nor a downgrade target.
             Change::RowsRemoved(_) | Change::LeaseCheckpoint(_) | Change::Downgrade(_) => {}

@@ -10,8 +10,9 @@ use store::Revision;
 
 use super::format::{
     CHUNK_HEADER_BYTES, Header, RECORD_ALARM, RECORD_AUTH, RECORD_DOWNGRADE, RECORD_HEADER,
-    RECORD_LEASE, RECORD_MEMBER, RECORD_META, RECORD_ROLE, RECORD_ROW, RECORD_TRAILER, RECORD_USER,
-    RECORD_V2_EVENT, encode_compacted, finish_chunk, put_record, start_chunk,
+    RECORD_LEASE, RECORD_LIMIT, RECORD_MEMBER, RECORD_META, RECORD_ROLE, RECORD_ROW,
+    RECORD_TRAILER, RECORD_USER, RECORD_V2_EVENT, encode_compacted, finish_chunk, put_record,
+    start_chunk,
 };
 use super::{lease_deadline, v2_node};
 use crate::backend::read::generation::Generation;
@@ -54,6 +55,7 @@ enum Stage {
     Small,
     Users { from: i64 },
     Roles { from: i64 },
+    Limits { from: i64 },
     Leases { from: i64 },
     LeaseDeadlines { from: i64 },
     V2Nodes { after: Arc<str> },
@@ -140,8 +142,15 @@ impl SnapshotReader {
             }
             Stage::Roles { from } => {
                 let (next, records) = ROLES.put(connection, from, found, chunk, end)?;
+                let (from, has_limits) = (i64::MIN, schema::limits::is_there(connection)?);
+                let following =
+                    if has_limits { Stage::Limits { from } } else { Stage::Leases { from } };
+                (next.map_or(following, |from| Stage::Roles { from }), records)
+            }
+            Stage::Limits { from } => {
+                let (next, records) = LIMITS.put(connection, from, found, chunk, end)?;
                 (
-                    next.map_or(Stage::Leases { from: i64::MIN }, |from| Stage::Roles { from }),
+                    next.map_or(Stage::Leases { from: i64::MIN }, |from| Stage::Limits { from }),
                     records,
                 )
             }
@@ -255,6 +264,7 @@ struct RowidTable {
 
 const USERS: RowidTable = RowidTable { table: Table::USER, kind: RECORD_USER };
 const ROLES: RowidTable = RowidTable { table: Table::ROLE, kind: RECORD_ROLE };
+const LIMITS: RowidTable = RowidTable { table: Table::LIMIT, kind: RECORD_LIMIT };
 const LEASES: RowidTable = RowidTable { table: Table::LEASE, kind: RECORD_LEASE };
 const V2_EVENTS: RowidTable = RowidTable { table: Table::V2_EVENT, kind: RECORD_V2_EVENT };
 

@@ -8,7 +8,7 @@ use store::v2::Event;
 use store::{Options, Revision};
 
 use super::format::{
-    Header, RECORD_ALARM, RECORD_AUTH, RECORD_DOWNGRADE, RECORD_HEADER, RECORD_LEASE,
+    Header, RECORD_ALARM, RECORD_AUTH, RECORD_DOWNGRADE, RECORD_HEADER, RECORD_LEASE, RECORD_LIMIT,
     RECORD_MEMBER, RECORD_META, RECORD_ROLE, RECORD_ROW, RECORD_TRAILER, RECORD_USER,
     RECORD_V2_EVENT, RECORD_V2_NODE, damaged, decode_compacted, open_chunk, take_record,
 };
@@ -173,6 +173,11 @@ impl SnapshotWriter {
                 let role =
                     auth::role(payload).ok_or_else(|| damaged("a role record is malformed"))?;
                 self.run(|connection| auth::insert_role(connection, &role.name, payload))
+            }
+            RECORD_LIMIT => {
+                let limit = schema::limits::limit(payload);
+                let limit = limit.ok_or_else(|| damaged("a limit record is malformed"))?;
+                self.run(|connection| schema::limits::write(connection, &limit))
             }
             RECORD_V2_NODE => {
                 let (path, node) = v2_node::take(payload)?;

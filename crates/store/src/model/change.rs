@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use api::etcdserverpb::AlarmMember;
+use api::limits::Limit;
 
 use crate::model::auth::AuthChange;
 use crate::model::ids::{LeaseId, MemberId, Revision};
@@ -81,6 +82,8 @@ pub enum Change {
     Auth(AuthChange),
     /// A write to the tree of the v2 API.
     V2(Arc<v2::Applied>),
+    /// A limit was set or removed.
+    Limit(Box<Limit>),
 }
 
 /// The name and client URLs that a member publishes once it is running (etcd's member attributes).

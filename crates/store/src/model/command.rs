@@ -21,6 +21,7 @@ use std::sync::Arc;
 use api::etcdserverpb::{
     AlarmRequest, CompactionRequest, DeleteRangeRequest, LeaseGrantRequest, PutRequest, TxnRequest,
 };
+use api::limits::Limit;
 use bytes::{BufMut, Bytes, BytesMut};
 use prost::Message;
 use thiserror::Error;
@@ -86,6 +87,8 @@ pub enum Op {
     Downgrade(Option<String>),
     /// Write to the tree of the v2 API.
     V2(v2::Request),
+    /// Set a limit, or remove one.
+    Limit(Box<Limit>),
 }
 
 /// The command kind byte in a log entry. Numbers are never reused.
@@ -118,6 +121,8 @@ pub enum CommandKind {
     Downgrade = 12,
     /// Body: an encoded v2 request (docs/design/formats/command.md). Members running release 0.1 do not know this kind.
     V2 = 13,
+    /// Body: the limit as text (docs/design/formats/limits.md). Releases before 0.6 do not know this kind.
+    Limit = 14,
 }
 
 impl CommandKind {
@@ -141,6 +146,7 @@ impl CommandKind {
             11 => Self::Auth,
             12 => Self::Downgrade,
             13 => Self::V2,
+            14 => Self::Limit,
             other => return Err(CommandError::Kind(other)),
         })
     }
@@ -335,6 +341,7 @@ fn encode(id: CommandId, origin: &Origin, op: &Op) -> Bytes {
         }
         Op::Auth(auth) => encode_body(id, origin, CommandKind::Auth, &auth.encode()),
         Op::V2(request) => encode_body(id, origin, CommandKind::V2, &request.to_bytes()),
+        Op::Limit(limit) => encode_body(id, origin, CommandKind::Limit, limit.to_text().as_bytes()),
     }
 }
 
@@ -377,6 +384,10 @@ fn decode_body(kind: CommandKind, body: Bytes) -> Result<Op, CommandError> {
             Op::Downgrade(Some(text(&body)?).filter(|target| !target.is_empty()))
         }
         CommandKind::MembershipRecord => Op::MembershipRecord(body),
+        CommandKind::Limit => {
+            let malformed = || CommandError::Body("the limit is malformed".to_owned());
+            Op::Limit(Box::new(Limit::from_text(&text(&body)?).ok_or_else(malformed)?))
+        }
         CommandKind::Auth => Op::Auth(AuthOp::decode(body)?),
         CommandKind::V2 => {
             let request = v2::Request::from_bytes(&body);
@@ -444,6 +455,7 @@ mod tests {
             Op::MembershipRecord("opaque".into()),
             Op::Downgrade(Some("3.6.0".to_owned())),
             Op::Downgrade(None),
+            Op::Limit(Box::new(Limit::from_text("keys=1/prefix=a").unwrap())),
             Op::Auth(AuthOp::RoleAdd { name: "r".to_owned() }),
             Op::V2(v2::Request { at: v2::UnixNanos(5), write: v2::Write::Expire(7) }),
         ];

@@ -66,6 +66,7 @@ impl Alarms {
                 | Op::Downgrade(_)
                 | Op::LeaseCheckpoint(_)
                 | Op::Auth(_)
+                | Op::Limit(_)
         );
         if on_keys_or_leases {
             self.check_read()?;

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use api::etcdserverpb::AlarmMember;
+use api::limits::Limit;
 
 use crate::index::NewVersion;
 use crate::model::auth::AuthChange;
@@ -125,6 +126,11 @@ impl Loader {
     /// Loads one piece of auth state, in any order.
     pub fn auth(&mut self, state: AuthChange) {
         self.store.auth.load(state);
+    }
+
+    /// Loads a row of the table of limits.
+    pub fn limit(&mut self, limit: &Limit) {
+        self.store.limits.store(limit);
     }
 
     /// Sets the target version of the downgrade in progress.

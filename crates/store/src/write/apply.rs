@@ -154,6 +154,10 @@ impl Store {
             // The raft layer stores this record; the store's state does not depend on it.
             Op::MembershipRecord(_) => Ok(Reply::Empty),
             Op::Auth(op) => self.apply_auth(op, changes),
+            Op::Limit(limit) => {
+                self.apply_limit(limit, changes);
+                Ok(Reply::Empty)
+            }
             Op::V2(request) => Ok(self.apply_v2(request, changes, collector)),
         }
     }

@@ -193,6 +193,31 @@ fn newest_role_is_in_force_and_versions_never_repeat() {
 }
 
 #[test]
+fn limit_command_moves_the_roles_into_the_table_and_keeps_the_auth_revision() {
+    let mut member = Member::new(u64::MAX);
+    let keys = |member: &Member, prefix| {
+        member.store.read(|store| store.limits().get(&target(prefix))?.keys)
+    };
+    let command = |text| Op::Limit(Box::new(Limit::from_text(text).unwrap()));
+    member.apply_all(&[add(b"a", 3), add(b"a", 2), add(b"b", 4)]);
+    member.put("a", "v");
+    let before = (member.store.auth_revision(), usage(&member, b"a"));
+
+    member.apply(command("keys=9/prefix=b")).unwrap();
+    assert_eq!((keys(&member, b"a"), keys(&member, b"b")), (Some(3), Some(9)));
+    assert_eq!((member.store.auth_revision(), usage(&member, b"a")), before);
+    assert_eq!(member.store.read(|store| store.auth().roles().count()), 0);
+
+    member.apply(add(b"b", 1)).unwrap();
+    assert_eq!(keys(&member, b"b"), Some(1), "a role that a tool of 0.5 adds is newer");
+    member.apply(command("/prefix=b")).unwrap();
+    assert_eq!(
+        (keys(&member, b"a"), keys(&member, b"b"), usage(&member, b"b")),
+        (Some(3), None, None)
+    );
+}
+
+#[test]
 fn full_table_is_bounded_and_the_same_after_a_restart() {
     let mut member = Member::new(u64::MAX);
     let key = |number: usize| format!("k{number:05}");

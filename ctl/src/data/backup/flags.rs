@@ -24,7 +24,7 @@ pub struct To {
     #[arg(long, value_name = "key", conflicts_with = "compression")]
     encrypt_to: Vec<String>,
     /// Disk space that backups leave free, deleting old ones early unless --keep is 0; by default up to 1 GiB plus 1.5 times the database; 0 turns this off
-    #[arg(long, value_name = "bytes")]
+    #[arg(long, value_name = "bytes", value_parser = size::of_flag)]
     min_free_bytes: Option<u64>,
     #[command(flatten)]
     access: AccessFlags,

@@ -54,7 +54,7 @@ struct PolicyFlags {
     #[arg(long, value_name = "path")]
     spool_dir: PathBuf,
     /// Maximum total size of the backups in --spool-dir
-    #[arg(long, value_name = "bytes", default_value_t = 4 << 30)]
+    #[arg(long, value_name = "bytes", value_parser = size::of_flag, default_value_t = 4 << 30)]
     spool_max_bytes: u64,
     /// Take backups only while the single endpoint is the leader, so that this command can run on every member
     #[arg(long)]

@@ -13,19 +13,6 @@ use crate::model::failure::Failure;
 /// The flag value that removes one value of a limit.
 const UNLIMITED: &str = "none";
 
-const SIZE_UNITS: [(&str, u64); 10] = [
-    ("", 1),
-    ("B", 1),
-    ("kB", 1_000),
-    ("MB", 1_000_000),
-    ("GB", 1_000_000_000),
-    ("TB", 1_000_000_000_000),
-    ("KiB", 1 << 10),
-    ("MiB", 1 << 20),
-    ("GiB", 1 << 30),
-    ("TiB", 1 << 40),
-];
-
 // Positional, because --user is the global flag for the login.
 #[derive(Args, Debug)]
 pub struct TargetArgs {
@@ -39,7 +26,7 @@ pub struct TargetArgs {
 #[derive(Args, Debug)]
 pub struct ValueFlags {
     /// For a prefix: the size of its live keys and values, such as 500MB or 2GiB
-    #[arg(long, value_name = "SIZE", value_parser = size)]
+    #[arg(long, value_name = "SIZE", value_parser = bytes)]
     bytes: Option<Amount>,
     /// For a prefix: the number of its live keys
     #[arg(long, value_name = "N", value_parser = count)]
@@ -48,7 +35,7 @@ pub struct ValueFlags {
     #[arg(long, value_name = "N", value_parser = count)]
     calls_per_second: Option<Amount>,
     /// For a user or address: the traffic on each member, such as 10MB
-    #[arg(long, value_name = "SIZE", value_parser = size)]
+    #[arg(long, value_name = "SIZE", value_parser = bytes)]
     bytes_per_second: Option<Amount>,
     /// For a user or address: the open watches on each member
     #[arg(long, value_name = "N", value_parser = count)]
@@ -71,7 +58,7 @@ enum Amount {
 enum AmountError {
     #[error("expected a whole number, or none")]
     Count,
-    #[error("expected a whole number with an optional unit, such as 500MB or 2GiB, or none")]
+    #[error("expected a size, such as 500MB, 1.5G or 2Gi, or none")]
     Size,
 }
 
@@ -110,15 +97,11 @@ fn count(text: &str) -> Result<Amount, AmountError> {
     text.parse().map(Amount::AtMost).map_err(|_| AmountError::Count)
 }
 
-fn size(text: &str) -> Result<Amount, AmountError> {
+fn bytes(text: &str) -> Result<Amount, AmountError> {
     if text == UNLIMITED {
         return Ok(Amount::Unlimited);
     }
-    let (digits, unit) = text.split_at(text.bytes().take_while(u8::is_ascii_digit).count());
-    let number: u64 = digits.parse().map_err(|_| AmountError::Size)?;
-    let known = SIZE_UNITS.iter().find(|(name, _)| name.eq_ignore_ascii_case(unit.trim_start()));
-    let (_, factor) = known.ok_or(AmountError::Size)?;
-    number.checked_mul(*factor).map(Amount::AtMost).ok_or(AmountError::Size)
+    size::parse(text).map(Amount::AtMost).ok_or(AmountError::Size)
 }
 
 #[cfg(test)]
@@ -127,16 +110,16 @@ mod tests {
 
     #[test]
     fn sizes_take_decimal_and_binary_units() {
-        for (text, bytes) in [("0", 0), ("7B", 7), ("20 kB", 20_000), ("2gib", 2 << 30)] {
-            assert_eq!(size(text), Ok(Amount::AtMost(bytes)), "{text}");
+        for (text, expected) in [("0", 0), ("7B", 7), ("20 kB", 20_000), ("2gib", 2 << 30)] {
+            assert_eq!(bytes(text), Ok(Amount::AtMost(expected)), "{text}");
         }
-        assert_eq!(size("none"), Ok(Amount::Unlimited));
+        assert_eq!(bytes("none"), Ok(Amount::Unlimited));
     }
 
     #[test]
     fn invalid_amounts_are_rejected() {
-        for text in ["", "MB", "-1", "1.5GB", "1M", "1é", "99999999999TiB"] {
-            assert_eq!(size(text), Err(AmountError::Size), "{text}");
+        for text in ["", "MB", "-1", "1,5GB", "1é", "99999999999TiB"] {
+            assert_eq!(bytes(text), Err(AmountError::Size), "{text}");
             assert_eq!(count(text), Err(AmountError::Count), "{text}");
         }
     }

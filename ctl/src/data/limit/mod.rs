@@ -7,7 +7,9 @@ use api::limits::{Limit, LimitError, LimitTarget, LimitValues};
 use api::v2_backup::V2Query;
 use clap::Subcommand;
 use client::CallError;
-use client::limits::{LimitRemoveRequest, LimitSetRequest, LimitUsage, TargetName};
+use client::limits::{
+    LimitListRequest, LimitRemoveRequest, LimitSetRequest, LimitSetResponse, LimitUsage, TargetName,
+};
 use json_types::limits::{LimitChange, LimitListOutput};
 
 use self::flags::{TargetArgs, ValueFlags};
@@ -28,7 +30,8 @@ pub enum LimitCommand {
     /// Set or change the limit of a prefix, a user or an address
     ///
     /// For example: limit set prefix /app/ --bytes 500MB, or limit set user app --calls-per-second 200. A flag that is
-    /// omitted keeps its current value. The value none removes one value, as in --keys none.
+    /// omitted keeps its current value. The value none removes one value, as in --keys none. The first change of a
+    /// limit with this release ends the rollback to 0.5.
     Set {
         #[command(flatten)]
         target: TargetArgs,
@@ -37,10 +40,12 @@ pub enum LimitCommand {
     },
     /// List the limits and their usage
     ///
-    /// SLOWED and REFUSED count the requests of about the last minute. These counts and the usage of users and
-    /// addresses are those of the member that responds; top asks all members.
+    /// SLOWED and REFUSED count the requests of about the last minute on all members. For a user or address, USED is that
+    /// of the busiest member; for a report-only rate, it is the peak.
     List,
     /// Remove the limit of a prefix, a user or an address
+    ///
+    /// The first change of a limit with this release ends the rollback to 0.5.
     Remove {
         #[command(flatten)]
         target: TargetArgs,
@@ -73,19 +78,31 @@ async fn set(
         }
         _ => wrong(error.to_string()),
     })?;
-    let previous =
-        session.ask(&LimitSetRequest::from(&limit)).await.map_err(failure)?.message.previous;
+    let LimitSetResponse { previous, no_effect, ends_rollback } =
+        session.ask(&LimitSetRequest::from(&limit)).await.map_err(failure)?.message;
+    if ends_rollback {
+        warn("with this limit, the members cannot be rolled back to release 0.5");
+    }
+    if !no_effect.is_empty() {
+        warn(&format!("the limit has no effect: {no_effect}"));
+    }
     if previous != current {
         let replaced = previous.map_or_else(|| "no limit".to_owned(), summary);
         warn(&format!("this command has replaced another client's concurrent change: {replaced}"));
     }
-    confirm(context, previous, &format!("Limit of {} set: {}", limit.target, summary(limit.values)))
+    let mode = limits::mode(limit.values.report_only, &no_effect);
+    let text = format!("Limit of {} set: {} ({mode})", limit.target, amounts(limit.values));
+    confirm(context, &LimitChange { existed: previous.is_some(), no_effect }, &text)
 }
 
 async fn list(context: &mut Context) -> Result<(), Failure> {
     let session = context.session().await?;
     let v2_login = V2Query::with_login(session.v2_login.as_ref());
-    let listed = session.limits(v2_login).await.map_err(failure)?;
+    let request = LimitListRequest { v2_login, after: None, is_for_cluster: true };
+    let listed = session.limits(request).await.map_err(failure)?;
+    if !listed.missing_members.is_empty() {
+        warn(&format!("the usage on these members is missing: {:?}", listed.missing_members));
+    }
     if listed.is_stale {
         warn("the member cannot reach a quorum, so recent changes may be missing");
     }
@@ -100,6 +117,7 @@ async fn list(context: &mut Context) -> Result<(), Failure> {
             limits: rows,
             is_stale: listed.is_stale,
             is_v2_withheld: listed.is_v2_withheld,
+            missing_members: listed.missing_members,
         })?;
     } else if rows.is_empty() {
         context.printer.line("No limits are set.")?;
@@ -116,7 +134,7 @@ async fn remove(context: &mut Context, target: &LimitTarget) -> Result<(), Failu
         Some(values) => format!("Limit of {target} removed: {}", summary(values)),
         None => format!("Nothing to remove: {target} has no limit"),
     };
-    confirm(context, previous, &text)
+    confirm(context, &LimitChange { existed: previous.is_some(), ..LimitChange::default() }, &text)
 }
 
 /// The values that a change starts from, because the member replaces all values of a target.
@@ -124,23 +142,19 @@ async fn current_values(
     session: &Session,
     target: &LimitTarget,
 ) -> Result<Option<LimitValues>, Failure> {
-    let mut listed = session.limits(V2Query::default()).await.map_err(failure)?;
+    let mut listed = session.limits(LimitListRequest::default()).await.map_err(failure)?;
     if listed.is_stale {
         // A list waits only briefly for a quorum, and an overloaded cluster is when a limit is needed.
         session.ask(&MemberListRequest { linearizable: true }).await?;
-        listed = session.limits(V2Query::default()).await.map_err(failure)?;
+        listed = session.limits(LimitListRequest::default()).await.map_err(failure)?;
     }
     let name = TargetName::from(target);
     Ok(listed.limits.iter().find(|limit| limit.target == name).map(|limit| limit.values))
 }
 
-fn confirm(
-    context: &mut Context,
-    previous: Option<LimitValues>,
-    text: &str,
-) -> Result<(), Failure> {
+fn confirm(context: &mut Context, change: &LimitChange, text: &str) -> Result<(), Failure> {
     match context.printer.format {
-        Format::Json => context.printer.json_line(&LimitChange { existed: previous.is_some() })?,
+        Format::Json => context.printer.json_line(change)?,
         _ => context.printer.line(text)?,
     }
     Ok(())
@@ -148,10 +162,14 @@ fn confirm(
 
 /// For example `bytes 500 MB, keys 1000 (enforced)`.
 fn summary(values: LimitValues) -> String {
+    format!("{} ({})", amounts(values), limits::mode(values.report_only, ""))
+}
+
+fn amounts(values: LimitValues) -> String {
     let parts = LimitUsage::default().against(values).map(|(resource, limit, _)| {
         format!("{} {}", limits::flag_name(resource), limits::amount(resource, limit))
     });
-    format!("{} ({})", parts.collect::<Vec<_>>().join(", "), limits::mode(values.report_only))
+    parts.collect::<Vec<_>>().join(", ")
 }
 
 fn failure(error: CallError) -> Failure {

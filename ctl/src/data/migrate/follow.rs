@@ -77,7 +77,7 @@ impl<'a> Migration<'a> {
         }
         let source = &ClusterClient::open(SOURCE, from).await?;
         check_distinct(source, target).await?;
-        limits::remove_if_marked(target).await?;
+        limits::remove_if_enforced(target).await?;
         let mut position = verify::position(source, target).await?;
         if self.marker.claim(target).await? {
             sleep(TAKEOVER).await;
@@ -86,7 +86,7 @@ impl<'a> Migration<'a> {
             }
         }
         // A target that was not started from this command's snapshot has the marker only now.
-        limits::remove_if_marked(target).await?;
+        limits::remove_if_enforced(target).await?;
         say(&format!(
             "the target matches the source at revision {position}; replaying from there"
         ))?;
@@ -180,11 +180,10 @@ impl<'a> Migration<'a> {
         // Checked last, so that a write during the copy is not lost.
         let has_source_changed = source.revision().await? != revision;
         if self.marker.is_lost(target).await? {
-            // The target's limits now belong to the other run.
             return Ok(false);
         }
         if has_source_changed {
-            limits::remove_if_marked(target).await?;
+            limits::remove_if_enforced(target).await?;
             return Ok(false);
         }
         self.marker.release(target).await?;

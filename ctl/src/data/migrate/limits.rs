@@ -1,37 +1,79 @@
-//! Keeps limits off the target while the migration writes to it.
-//!
-//! The source may have raised a limit since the snapshot, and the replay sends the writes of all its clients as one
-//! caller. Limits are stored as roles, so this needs only etcd's API and works with an etcd on either side.
+//! Gives the target the source's limits. A member enforces none while its cluster has the marker role, so they need not
+//! be kept off the target meanwhile, unless it runs release 0.5.
 
 use api::Error;
 use api::etcdserverpb::{AuthRoleAddRequest, AuthRoleDeleteRequest, AuthRoleListRequest};
-use api::limits::Limit;
+use api::limits::{Limit, TABLE_GENERATION};
 use client::MIGRATION_ROLE;
+use client::limits::{LimitListRequest, LimitListResponse, LimitRemoveRequest, LimitSetRequest};
 
 use super::side::{AttemptError, ClusterClient};
+use crate::model::failure::is_unsupported;
 
 /// Whether the role with this name stores a limit.
 pub fn is_limit(role: &str) -> bool {
     Limit::from_role_name(role).is_ok()
 }
 
-/// Removes the target's limits. A cluster without the marker role keeps them: it may be `--to` by mistake.
-pub async fn remove_if_marked(target: &ClusterClient) -> Result<(), AttemptError> {
-    let roles = target.ask(&AuthRoleListRequest {}).await?.roles;
-    if !roles.iter().any(|role| role == MIGRATION_ROLE) {
+/// Removes the limits of a marked target that enforces them all the same, because they could refuse the replay.
+pub async fn remove_if_enforced(target: &ClusterClient) -> Result<(), AttemptError> {
+    let Some(listed) = list(target).await? else { return Ok(()) };
+    if listed.limits.iter().all(|limit| !limit.no_effect.is_empty()) {
         return Ok(());
     }
-    for role in roles.into_iter().filter(|role| is_limit(role)) {
+    // Read second: a cluster that has lost its marker since enforces its limits rightly.
+    let roles = target.ask(&AuthRoleListRequest {}).await?.roles;
+    if roles.iter().any(|role| role == MIGRATION_ROLE) {
+        copy_roles(&[], target).await?;
+    }
+    Ok(())
+}
+
+/// Changes only what differs, so a second run takes nothing away from the first.
+pub async fn copy(source: &ClusterClient, target: &ClusterClient) -> Result<(), AttemptError> {
+    let (mut roles, wanted) = (limit_roles(source).await?, in_force(source).await?);
+    let target_has_service = in_force(target).await?.is_some();
+    if !target_has_service {
+        roles.extend(wanted.iter().flatten().map(|limit| limit.role_name(TABLE_GENERATION)));
+    }
+    copy_roles(&roles, target).await?;
+    let (Some(wanted), Some(present)) = (wanted, in_force(target).await?) else { return Ok(()) };
+    for limit in wanted.iter().filter(|limit| !present.contains(limit)) {
+        target.ask(&LimitSetRequest::from(limit)).await?;
+    }
+    for limit in present.iter().filter(|limit| wanted.iter().all(|it| it.target != limit.target)) {
+        target.ask(&LimitRemoveRequest { target: (&limit.target).into() }).await?;
+    }
+    Ok(())
+}
+
+/// etcd and release 0.5 keep limits as roles.
+async fn copy_roles(wanted: &[String], target: &ClusterClient) -> Result<(), AttemptError> {
+    let present = limit_roles(target).await?;
+    for name in wanted.iter().filter(|name| !present.contains(name)).cloned() {
+        target.ask_unless(&AuthRoleAddRequest { name }, Error::RoleAlreadyExist).await?;
+    }
+    for role in present.into_iter().filter(|role| !wanted.contains(role)) {
         target.ask_unless(&AuthRoleDeleteRequest { role }, Error::RoleNotFound).await?;
     }
     Ok(())
 }
 
-/// Gives the target the source's limits. Only administration and lease renewals, which are never limited, may follow.
-pub async fn copy(source: &ClusterClient, target: &ClusterClient) -> Result<(), AttemptError> {
-    let roles = source.ask(&AuthRoleListRequest {}).await?.roles;
-    for name in roles.into_iter().filter(|role| is_limit(role)) {
-        target.ask_unless(&AuthRoleAddRequest { name }, Error::RoleAlreadyExist).await?;
+async fn limit_roles(cluster: &ClusterClient) -> Result<Vec<String>, AttemptError> {
+    let mut roles = cluster.ask(&AuthRoleListRequest {}).await?.roles;
+    roles.retain(|role| is_limit(role));
+    Ok(roles)
+}
+
+/// `None` for etcd, and for releases without limits.
+async fn in_force(cluster: &ClusterClient) -> Result<Option<Vec<Limit>>, AttemptError> {
+    Ok(list(cluster).await?.map(|listed| listed.to_limits()))
+}
+
+async fn list(cluster: &ClusterClient) -> Result<Option<LimitListResponse>, AttemptError> {
+    match cluster.session.limits(LimitListRequest::default()).await {
+        Ok(listed) => Ok(Some(listed)),
+        Err(error) if is_unsupported(&error) => Ok(None),
+        Err(error) => Err(cluster.stop(&error)),
     }
-    Ok(())
 }

@@ -87,7 +87,7 @@ pub async fn download_with(
 }
 
 /// Adds the marker role to a snapshot that has leases or limits. Leases must not expire from the moment the target
-/// starts, and this process may not be running then. Limits must be removed before the first comparison.
+/// starts, and this process may not be running then. Limits must not refuse the first comparison.
 fn marked(snapshot: Temporary) -> Result<Temporary, Failure> {
     let file = BackupFile::open(snapshot.path()).map_err(failed)?;
     let has_limits = file.roles().map_err(failed)?.iter().any(|role| is_limit(&role.name));

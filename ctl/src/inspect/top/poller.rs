@@ -95,10 +95,13 @@ impl<'a> LoadPoller<'a> {
     /// members that responded in `reports`, the result of the last [`Self::poll`].
     pub async fn near_limits(&self, reports: &[MemberReport]) -> Vec<MemberLimit> {
         let responding = self.members.iter().zip(reports).filter(|(_, (_, report))| report.is_ok());
-        let asked = responding.filter_map(|((name, url), _)| {
-            let session = self.sessions.get(url.as_ref()?)?;
-            Some(async move { (name, session.near_limits(self.request.v2_login.clone()).await) })
-        });
+        let asked =
+            responding.filter_map(|((name, url), _)| {
+                let session = self.sessions.get(url.as_ref()?)?;
+                Some(async move {
+                    (name, session.near_limits(self.request.v2_login.clone(), false).await)
+                })
+            });
         let mut rows = Vec::new();
         for (name, near) in join_all(asked).await {
             let callers = near

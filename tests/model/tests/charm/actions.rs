@@ -126,7 +126,13 @@ pub fn actions_set_list_and_remove_a_limit() {
     limit(json!({"user": "-app", "calls-per-second": 9, "leases": 2, "report-only": true}));
     assert_eq!(
         limit(json!({"user": "-app", "watches": 5, "leases": -1})),
-        "limit set: calls-per-second 9, watches 5 (report-only)"
+        "limit set: calls-per-second 9, watches 5 (no effect: authentication is disabled, so no request has a user; \
+         enable it, or limit an address)"
+    );
+    limit(json!({"address": "192.0.2.1", "leases": 2, "report-only": true}));
+    assert_eq!(
+        limit(json!({"address": "192.0.2.1", "leases": 3})),
+        "limit set: leases 3 (report-only)"
     );
     limit(json!({"prefix": "/app/", "keys": 1}));
     etcd.store().put("/app/a", "value");

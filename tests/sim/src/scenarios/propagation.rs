@@ -93,7 +93,7 @@ fn alarm(
     kind: AlarmType,
     of: MachineId,
 ) -> AlarmResponse {
-    let member_id = view(script, of, Member::id);
+    let member_id = view(script, of, |member| member.id());
     let request = AlarmRequest { action: action.into(), alarm: kind.into(), member_id };
     script.call(at, "Maintenance/Alarm", request).expect("there is a quorum")
 }

@@ -64,10 +64,10 @@ pub struct Flags {
     #[arg(long, value_name = "version", value_parser = max_version)]
     pub tls_max_version: Option<Version>,
     /// Largest request message sent to a member; 0 leaves the limit to the members
-    #[arg(long, value_name = "bytes", default_value = "0", value_parser = read_count::<usize>)]
+    #[arg(long, value_name = "bytes", default_value = "0", value_parser = crate::config::read_bytes)]
     pub max_send_bytes: usize,
     /// Largest response message accepted from a member; 0 means no limit
-    #[arg(long, value_name = "bytes", default_value = "0", value_parser = read_count::<usize>)]
+    #[arg(long, value_name = "bytes", default_value = "0", value_parser = crate::config::read_bytes)]
     pub max_recv_bytes: usize,
     /// Calls that one client connection may have open; 0 means no limit
     #[arg(long, value_name = "count", default_value = "4294967295", value_parser = read_count::<u32>)]

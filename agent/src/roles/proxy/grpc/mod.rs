@@ -48,7 +48,7 @@ use self::watch::Watches;
 use super::members::Members;
 use super::upstream::{Security, Upstream};
 use super::{forward, process, socket};
-use crate::member::certificates;
+use crate::member::identify::certificates;
 
 /// How long a member that has failed is skipped.
 const RETRY_DELAY: Duration = Duration::from_secs(1);

@@ -32,7 +32,7 @@ use super::members::Members;
 use super::upstream::{Security, Upstream};
 use super::{forward, process};
 use crate::config::{Config, LISTEN_PEER_FLAG, ProxyMode, ProxySettings};
-use crate::member::certificates::Certificates;
+use crate::member::identify::certificates::Certificates;
 use crate::metrics::MethodLabel;
 use crate::roles::bind::{self, http2};
 use crate::roles::discovery::find_members;

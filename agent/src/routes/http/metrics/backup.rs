@@ -7,7 +7,7 @@ use prometheus_client::collector::Collector;
 use prometheus_client::encoding::DescriptorEncoder;
 
 use crate::member::Member;
-use crate::member::certificates::now;
+use crate::member::identify::certificates::now;
 use crate::metrics::gauge;
 
 /// The values at one scrape.

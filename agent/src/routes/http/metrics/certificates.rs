@@ -9,7 +9,7 @@ use prometheus_client::metrics::MetricType;
 use prometheus_client::metrics::counter::ConstCounter;
 use prometheus_client::metrics::gauge::ConstGauge;
 
-use crate::member::certificates::Certificates;
+use crate::member::identify::certificates::Certificates;
 
 /// Reads the certificates in use.
 #[derive(Debug)]

@@ -8,7 +8,7 @@ use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric};
 use prometheus_client::metrics::MetricType;
 use prometheus_client::metrics::gauge::ConstGauge;
 
-use crate::member::health::NamedMember;
+use crate::member::status::health::NamedMember;
 
 /// The findings at one scrape.
 #[derive(Debug)]

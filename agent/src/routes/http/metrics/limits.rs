@@ -6,7 +6,8 @@ use health::LimitCounts;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::DescriptorEncoder;
 
-use crate::member::{Member, caller_limits, limit_report};
+use crate::member::Member;
+use crate::member::status::limit_report;
 use crate::metrics::{counter, gauge};
 
 /// The values at one scrape.
@@ -24,7 +25,7 @@ pub struct LimitCollector {
 impl LimitCollector {
     /// Reads the values from `member`.
     pub fn of(member: &Member) -> Self {
-        let (prefixes, callers) = (member.prefix_limits.totals(), caller_limits::totals(member));
+        let (prefixes, callers) = (member.prefix_limits.totals(), member.caller_limits.totals());
         Self {
             limits: member.store.read(|store| store.limits().len()),
             counts: limit_report::counts(member),
@@ -46,7 +47,7 @@ impl Collector for LimitCollector {
         gauge(e, "quorate_limits_exceeded", help, self.counts.exceeded as f64)?;
         let help = "Other limits at 80% or above, including exceeded limits that only report";
         gauge(e, "quorate_limits_near", help, self.counts.near as f64)?;
-        let help = "Requests and parts of streams that a rate limit delayed, once for each limit";
+        let help = "Requests that a rate limit delayed, once for each limit";
         counter(e, "quorate_limit_slowed_requests", help, self.slowed as f64)?;
         let help = "Requests that a limit refused";
         counter(e, "quorate_limit_refused_requests", help, self.refused as f64)?;

@@ -8,7 +8,7 @@ use prometheus_client::encoding::DescriptorEncoder;
 
 use crate::logging;
 use crate::member::Member;
-use crate::member::database_size::DatabaseSize;
+use crate::member::status::database_size::DatabaseSize;
 use crate::metrics::{counter, gauge};
 
 pub(super) const WAITS: &str = "quorate_operator_waits";
@@ -88,12 +88,12 @@ fn database(member: &Member, e: &mut DescriptorEncoder<'_>) -> fmt::Result {
     gauge(e, "etcd_mvcc_db_total_size_in_use_in_bytes", help, size.in_use_bytes as f64)?;
     let help = "Size of the database file on disk, in bytes";
     gauge(e, "quorate_database_file_bytes", help, size.file_bytes as f64)?;
-    let quota = member.quota.gauge();
+    let quota = member.space.quota.gauge();
     gauge(e, "etcd_server_quota_backend_bytes", "Database quota in bytes, -1 for none", quota)?;
-    let is_low = flag(member.quota.is_low(member.applied.bytes_in_use()));
+    let is_low = flag(member.space.quota.is_low(member.applied.bytes_in_use()));
     gauge(e, "quorate_quota_low", "Whether the database is close to its quota", is_low)?;
     let help = "Compactions that this member has made to stay below its quota";
-    counter(e, "quorate_quota_compactions", help, member.quota_compaction.compactions() as f64)?;
+    counter(e, "quorate_quota_compactions", help, member.space.compaction.compactions() as f64)?;
     let reads = member.long_reads_under_way() as f64;
     let help = "Large or disk-backed reads in progress";
     gauge(e, "etcd_mvcc_db_open_read_transactions", help, reads)?;

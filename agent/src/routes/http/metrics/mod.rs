@@ -20,7 +20,7 @@ use prometheus_client::registry::Registry;
 pub use self::peers::PeerCollector;
 pub use self::waiting::waiting_page;
 use crate::member::Member;
-use crate::member::health::Survey;
+use crate::member::status::health::Survey;
 
 /// Renders the page as OpenMetrics or in the older Prometheus text format.
 pub fn render(member: &Arc<Member>, openmetrics: bool) -> String {

@@ -6,9 +6,9 @@ use client::details::BackupReport;
 use store::MemberId;
 
 use crate::member::Member;
-use crate::member::certificates::{FileExpiry, now};
-use crate::member::health::{self, NamedMember, Survey};
-use crate::member::report::ReportOutcome;
+use crate::member::identify::certificates::{FileExpiry, now};
+use crate::member::status::health::{self, NamedMember, Survey};
+use crate::member::status::report::ReportOutcome;
 use crate::metrics::Sample;
 
 /// The data on the status page, as one member sees it.

@@ -5,7 +5,7 @@ use client::member_version;
 use super::facts::{Facts, MemberFacts};
 use super::html::Html;
 use super::{page, words};
-use crate::member::report::{Report, ReportOutcome};
+use crate::member::status::report::{Report, ReportOutcome};
 
 /// Renders the section with all members.
 pub fn section(page: &mut Html, facts: &Facts) {

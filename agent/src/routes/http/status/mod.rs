@@ -1,7 +1,7 @@
 //! `/status/`: a cluster status page for operators.
 //!
 //! One document that needs no script and loads nothing. Its facts are those of a
-//! [`Survey`](crate::member::health::Survey).
+//! [`Survey`](crate::member::status::health::Survey).
 //!
 //! - [`facts`]: the data for one page load
 //! - [`verdict`]: the health verdict and advice
@@ -28,8 +28,8 @@ use self::facts::Facts;
 use super::query::Query;
 use super::reply;
 use crate::member::Member;
-use crate::member::health::words;
 use crate::member::lifecycle::Lifecycle;
+use crate::member::status::health::words;
 use transport::rpc::response_body::Answer;
 
 /// The path.

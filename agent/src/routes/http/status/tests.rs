@@ -6,9 +6,9 @@ use store::MemberId;
 
 use super::facts::{Facts, MemberFacts};
 use super::page::render;
-use crate::member::certificates::{FileExpiry, FileUse};
-use crate::member::health::{NamedMember, advice};
-use crate::member::report::{Report, ReportOutcome};
+use crate::member::identify::certificates::{FileExpiry, FileUse};
+use crate::member::status::health::{NamedMember, advice};
+use crate::member::status::report::{Report, ReportOutcome};
 use crate::metrics::{Latency, Sample};
 
 const DAY_S: i64 = 86_400;

@@ -4,7 +4,7 @@ use client::details::MIGRATION_ADVICE;
 use client::member_version;
 
 use super::facts::Facts;
-use crate::member::health::advice;
+use crate::member::status::health::advice;
 use crate::routes::http::public_text::public_text;
 
 /// The severity of the verdict.

@@ -40,7 +40,7 @@ use self::error::SnapshotError;
 pub use self::error::SnapshotFileError;
 use self::scratch::Scratch;
 use super::v2_backup::v2_root;
-use crate::member::auth::{Access, Permit};
+use crate::member::identify::auth::{Access, Permit};
 use crate::member::{Member, decode};
 use crate::services::v2::{Permission, Principal};
 use transport::rpc::caller::Caller;

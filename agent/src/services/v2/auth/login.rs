@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::User;
 use crate::member::Member;
-use crate::member::auth::passwords::Password;
+use crate::member::identify::auth::passwords::Password;
 
 /// The unverified credentials of a v2 request.
 #[derive(Clone, Debug)]

@@ -9,9 +9,9 @@ use store::v2::{DeleteScope, Error, ErrorCode, Expected, Index, New, Path, Write
 
 use super::{GUEST, ROOT, Refusal, Role, User};
 use crate::member::Member;
-use crate::member::auth::passwords::Password;
-use crate::member::fairness::CallerId;
-use crate::member::v2::now;
+use crate::member::execute::v2::now;
+use crate::member::identify::auth::passwords::Password;
+use crate::member::model::caller::CallerId;
 use crate::services::v2::{Principal, write};
 
 /// Maximum number of retries after a conflicting concurrent change.

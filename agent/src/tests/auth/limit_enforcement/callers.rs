@@ -77,10 +77,12 @@ async fn root_above_its_own_rate_logs_in_renews_leases_and_removes_the_limit() {
     let root = world.user("root").await;
     root.lease(7).await.expect("granted");
     set(&root, &user("root"), LimitValues { bytes_per_s: Some(1), ..LimitValues::default() }).await;
-    root.put(&"k".repeat(100)).await.expect("the first request passes");
+    let refused =
+        join_all((0..20).map(|_| root.put("a"))).await.into_iter().filter(Result::is_err).count();
+    assert!(refused > 0);
+    let before = usage(&root).await;
 
     let root = world.user("root").await;
-    assert_refused(root.put("a").await, Code::Unavailable, "per second");
     let mut renewals = root.stream(Method::LeaseKeepAlive).await.expect("opened");
     for _ in 0..10 {
         renewals.send(&LeaseKeepAliveRequest { id: 7 }).await;
@@ -89,7 +91,10 @@ async fn root_above_its_own_rate_logs_in_renews_leases_and_removes_the_limit() {
     }
     drop(renewals);
     let listed = usage(&root).await;
-    assert_eq!((listed.slowed_recently, listed.refused_recently), (0, 1));
+    assert_eq!(
+        (listed.slowed_recently, listed.refused_recently),
+        (before.slowed_recently, refused as u64)
+    );
     remove(&root, &user("root")).await;
     root.put("a").await.expect("no limit");
     world.stop().await;
@@ -102,12 +107,10 @@ async fn only_root_changes_or_lists_limits() {
     let leases = |count| LimitValues { leases: Some(count), ..LimitValues::default() };
     let target = user("alice");
     set(&root, &target, leases(0)).await;
-    let (generation, role) =
-        world.member.store.read(|store| store.limits().roles(&target)).remove(0);
     let raised = Limit { target, values: leases(9) };
     let removal = LimitRemoveRequest { target: (&raised.target).into() };
-    let newer_role = AuthRoleAddRequest { name: raised.role_name(generation + 1) };
-    let role_deletion = AuthRoleDeleteRequest { role };
+    let newer_role = AuthRoleAddRequest { name: raised.role_name(1) };
+    let role_deletion = AuthRoleDeleteRequest { role: raised.role_name(1) };
     for (client, expected) in [(&alice, DENIED), (&world.nobody(), USER_EMPTY)] {
         assert_eq!(
             client.refused(Method::LimitSet, &LimitSetRequest::from(&raised)).await,

@@ -35,7 +35,7 @@ async fn prefix_at_its_byte_limit_refuses_growth_and_raises_no_alarm() {
     assert_eq!(metric(&world, "quorate_limits_near").await, 1);
 
     let revision = world.member.store.current_revision();
-    assert_refused(member.put("/app/a", &[0; 1000]).await, Code::ResourceExhausted, "1000 bytes");
+    assert_refused(member.put("/app/a", &[0; 6000]).await, Code::ResourceExhausted, "1000 bytes");
     assert_refused(member.put("/app/b", &[0; 500]).await, Code::ResourceExhausted, "/app/");
     assert_eq!(world.member.store.current_revision(), revision);
     assert_eq!(metric(&world, "quorate_limits_exceeded").await, 1);

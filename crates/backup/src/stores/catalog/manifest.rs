@@ -45,6 +45,9 @@ pub struct Manifest {
     pub compacted: i64,
     /// A fingerprint that changes when users or roles change.
     pub auth: String,
+    /// A checksum of the limits; absent if `auth` covers them, or the server has none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub limits: Option<u32>,
     /// A checksum of the lease IDs and their granted TTLs.
     pub leases: String,
     /// Checksums of the backup's last revisions.

@@ -4,7 +4,7 @@ use std::io;
 use std::path::Path;
 use std::time::Duration;
 
-use crate::format::increment::{AuthState, Change, Trailer};
+use crate::format::increment::{AuthState, Change, LimitRoles, Trailer};
 use crate::format::read::BackupFile;
 use crate::format::v2::{V2Changes, V2Gap};
 use crate::stores::location::disk::Headroom;
@@ -67,6 +67,7 @@ struct Start {
     /// The auth version, read before the users themselves, so that a concurrent change is captured twice rather than
     /// missed.
     auth: String,
+    limits: Option<LimitRoles>,
     /// Read after `header`, so that the v2 data is at least as new as the revision.
     v2: Option<V2Status>,
     provenance: Provenance,
@@ -81,7 +82,8 @@ impl Capture<'_> {
         let (time_ms, auth) = (now_ms(), cluster::auth_version(self.session).await?);
         let v2 = v2::status(self.session, head.and_then(|head| head.manifest.v2)).await?;
         let provenance = Provenance::ask(self.session).await;
-        let start = Start { header, time_ms, auth, v2, provenance };
+        let limits = cluster::limits(self.session).await?;
+        let start = Start { header, time_ms, auth, limits, v2, provenance };
         let captured = match head.filter(|head| head.entry.line.cluster == header.cluster_id) {
             Some(head) => self.after(head, &start).await?,
             None => self.full(None, &start).await?,
@@ -182,7 +184,12 @@ impl Capture<'_> {
         if !reading.await? {
             return Ok(None);
         }
-        let mut trailer = Trailer { revision, compacted, leases, auth: None, v2 };
+        // The roles of a snapshot include the limits, as of a later moment than the manifest's checksum.
+        let is_due = |limits: &LimitRoles| {
+            Some(limits.checksum()) != before.limits || start.auth != before.auth
+        };
+        let limits = start.limits.clone().filter(is_due);
+        let mut trailer = Trailer { revision, compacted, leases, auth: None, v2, limits };
         if start.auth != before.auth {
             // Only a snapshot contains the password hashes.
             trailer.auth =
@@ -193,6 +200,7 @@ impl Capture<'_> {
         manifest.regular_full_ms = before.regular_full_ms;
         let is_unchanged = revision == last.revision
             && trailer.auth.is_none()
+            && trailer.limits.is_none()
             && manifest.leases == before.leases
             && manifest.v2.unwrap_or_default() == before.v2.unwrap_or_default();
         let (sequence, parent) = (last.sequence + 1, Some(last.id));
@@ -281,6 +289,7 @@ fn describe(
         format: FORMAT,
         compacted: state.compacted,
         auth,
+        limits: start.limits.as_ref().map(LimitRoles::checksum),
         leases,
         tail,
         samples,
@@ -311,6 +320,7 @@ fn inspect(file: &BackupFile) -> Result<(Trailer, Tail, Samples), Error> {
             leases,
             auth: Some(AuthState::of(file)?),
             v2: file.v2_header()?,
+            limits: None,
         },
         tail,
         samples,

@@ -5,6 +5,7 @@ use std::io::Write;
 use std::time::Duration;
 
 use api::etcdserverpb::*;
+use api::limits::TABLE_GENERATION;
 use api::v2_backup::{V2Query, V2Request};
 use client::details::{BackupReport, DetailsRequest};
 use client::{CallError, Method, Stream, encode};
@@ -14,6 +15,7 @@ use sha2::{Digest, Sha256};
 use tokio::time::timeout;
 
 use super::session::Session;
+use crate::format::increment::LimitRoles;
 use crate::stores::catalog::entry::Entry;
 use crate::stores::catalog::manifest::hex;
 use crate::stores::error::Error;
@@ -109,6 +111,21 @@ pub async fn auth_version(session: &Session) -> Result<String, CallError> {
     match session.ask(&AuthStatusRequest {}).await.map(|answer| answer.message) {
         Ok(status) => Ok(format!("{}/{}", status.enabled, status.auth_revision)),
         Err(CallError::Status { code: UNIMPLEMENTED, .. }) => auth_sum(session).await,
+        Err(error) => Err(error),
+    }
+}
+
+/// The limits, unless the server stores them as roles. etcd has none, and release 0.5 refuses a backup certificate.
+pub async fn limits(session: &Session) -> Result<Option<LimitRoles>, CallError> {
+    match session.limits().await {
+        Ok(listed) if listed.is_in_table => {
+            let names =
+                listed.to_limits().iter().map(|it| it.role_name(TABLE_GENERATION)).collect();
+            Ok(Some(LimitRoles { names }))
+        }
+        Ok(_) | Err(CallError::Status { code: UNIMPLEMENTED, .. }) => Ok(None),
+        Err(error) if error.is(&api::Error::PermissionDenied) => Ok(None),
+        Err(error) if error.is(&api::Error::UserNotFound) => Ok(None),
         Err(error) => Err(error),
     }
 }

@@ -35,6 +35,10 @@ impl Session {
         self.client.ask(request, self.call_max).await
     }
 
+    pub(super) async fn limits(&self) -> Result<client::limits::LimitListResponse, CallError> {
+        client::limits::list(&self.client, Default::default(), self.call_max).await
+    }
+
     pub(super) async fn stream(&self, method: Method) -> Result<Stream, CallError> {
         self.client.stream(method, self.call_max).await
     }

@@ -1,14 +1,17 @@
-//! Whether every member enforces limits. Releases 0.1 to 0.4 store the role of a limit and ignore it.
+//! Whether every member can apply the command that changes a limit, which releases before 0.6 do not know.
 
 use api::Error;
 use bytes::Bytes;
+use store::CommandKind;
 
 use crate::consensus::Shared;
 use crate::peer::LinkError;
 use crate::peer::releases::PeerReleases;
 
-/// Stands for limits where the query has a command kind. No command may get this kind.
-pub(super) const LIMITS: u8 = 255;
+/// Where the query has a command kind, release 0.5 asks with this whether limits are enforced. No command may get it.
+pub(super) const ENFORCES_LIMITS: u8 = 255;
+
+pub(super) const LIMITS: u8 = CommandKind::Limit as u8;
 
 const UNKNOWN: u8 = 0;
 const SUPPORTED: u8 = 1;
@@ -36,7 +39,7 @@ impl Shared {
                 Some(true) => reachable.push(member.id.0),
                 Some(false) => {
                     return Err(Error::Unimplemented(format!(
-                        "member {:?} ({:x}) does not support limits; upgrade that member to Quorate 0.5 or later",
+                        "member {:?} ({:x}) runs a release before 0.6; finish the upgrade, or change the limit through a member of release 0.5",
                         member.name, member.id.0
                     )));
                 }
@@ -45,7 +48,7 @@ impl Shared {
             }
         }
         // An outage must not keep an operator from raising a limit.
-        if self.local.machine.store.limits_version() != 0 {
+        if self.local.machine.store.read(|store| store.limits().has_rows()) {
             return Ok(());
         }
         for member in silent {
@@ -55,7 +58,7 @@ impl Shared {
                 answers.into_iter().filter_map(|answer| answer.ok()?.first().copied()).collect();
             if !seen.contains(&SUPPORTED) || seen.contains(&UNSUPPORTED) {
                 return Err(Error::Unavailable(format!(
-                    "member {:?} ({:x}) is unreachable and not known to support limits; start or remove that member",
+                    "member {:?} ({:x}) is unreachable and not known to run release 0.6 or later; start or remove that member",
                     member.name, member.id.0
                 )));
             }

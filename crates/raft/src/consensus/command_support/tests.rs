@@ -107,7 +107,8 @@ async fn rollback_that_another_member_has_seen_prevents_the_first_v2_key() {
 fn earlier_releases_deny_support_for_limits() {
     let own = answer(&PeerReleases::default(), &[limits::LIMITS]);
     assert_eq!(limits::own_support(Ok(own)), Some(true));
-    let as_command_kind = Bytes::from(vec![u8::from(CommandKind::is_known(limits::LIMITS))]);
+    let as_command_kind =
+        Bytes::from(vec![u8::from(CommandKind::is_known(limits::ENFORCES_LIMITS))]);
     assert_eq!(limits::own_support(Ok(as_command_kind)), Some(false));
     let failed = |error| limits::own_support(Err(LinkError::Failed(error)));
     assert_eq!(failed(Error::Internal("question 206 is not known".to_owned())), Some(false));
@@ -128,7 +129,7 @@ async fn stopped_member_prevents_only_the_first_limit_and_only_after_a_rollback(
     let refused = node.check_limit_support().await.expect_err("rolled back");
     assert!(refused.text().contains(&format!("({id:x})")), "{refused:?}");
 
-    let name = "quorate-limit/1/keys=1/prefix=a".to_owned();
-    node.propose_op(Op::Auth(store::AuthOp::RoleAdd { name })).await.expect("added");
+    let limit = api::limits::Limit::from_text("keys=1/prefix=a").expect("a limit");
+    node.propose_op(Op::Limit(Box::new(limit))).await.expect("set");
     assert_eq!(node.check_limit_support().await, Ok(()));
 }

@@ -80,6 +80,7 @@ pub(crate) fn read_other_tables(
     })?;
     load_members(connection, loader, &mut found)?;
     auth::load(connection, loader, &mut found)?;
+    schema::limits::load(connection, loader, &mut found)?;
     v2::load(connection, loader, &mut found)?;
     Ok(found)
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use rusqlite::{Connection, OpenFlags};
 
 use super::digest::Baseline;
-use super::names::{FORMAT_VERSION, FORMAT_WITH_V2};
+use super::names::{FORMAT_VERSION, FORMAT_WITH_LIMITS};
 use super::tables::Tables;
 use super::{rows, summaries};
 use crate::backend::error::BackendError;
@@ -99,7 +99,7 @@ pub(crate) fn open_writer(path: &Path) -> Result<Connection, BackendError> {
     if version < FORMAT_VERSION {
         return Err(BackendError::corrupt(path, format!("unknown database format {version}")));
     }
-    if version > FORMAT_WITH_V2 {
+    if version > FORMAT_WITH_LIMITS {
         return Err(BackendError::Version { path: path.to_owned(), version });
     }
     connection.pragma_update(None, "journal_mode", "wal").map_err(at)?;

@@ -5,6 +5,7 @@ pub(crate) mod checksum;
 mod connection;
 pub(crate) mod digest;
 pub(crate) mod lease_checkpoints;
+pub(crate) mod limits;
 mod meta;
 pub(crate) mod migration;
 mod names;

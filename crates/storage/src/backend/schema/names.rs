@@ -6,8 +6,10 @@ use crate::backend::error::damaged;
 
 /// `user_version` of a new database.
 pub(super) const FORMAT_VERSION: i64 = 1;
-/// `user_version` once the database has held v2 keys. The newest format that this release reads.
+/// `user_version` once the database has held v2 keys.
 pub(super) const FORMAT_WITH_V2: i64 = 2;
+/// `user_version` once the database has held the table of limits. The newest format that this release reads.
+pub(super) const FORMAT_WITH_LIMITS: i64 = 3;
 
 /// Values of `rev.kind`.
 pub(crate) const KIND_PUT: i64 = 1;

@@ -39,6 +39,7 @@ impl Table {
     pub const MEMBER: Self = table!("member", "id");
     pub const USER: Self = table!("auth_user", "name");
     pub const ROLE: Self = table!("auth_role", "name");
+    pub const LIMIT: Self = table!("limits", "name");
     pub const V2_NODE: Self = table!("v2_node", "path");
     pub const V2_EVENT: Self = table!("v2_event", "idx");
 
@@ -51,6 +52,7 @@ impl Table {
         Self::MEMBER,
         Self::USER,
         Self::ROLE,
+        Self::LIMIT,
         Self::V2_NODE,
         Self::V2_EVENT,
     ];

@@ -31,7 +31,7 @@ pub(crate) fn is_there(connection: &Connection) -> rusqlite::Result<bool> {
 }
 
 /// Makes the tables when they are missing; part of the transaction that is open.
-fn upgrade(connection: &Connection) -> rusqlite::Result<()> {
+pub(super) fn upgrade(connection: &Connection) -> rusqlite::Result<()> {
     if !is_there(connection)? {
         connection.execute_batch(TABLES)?;
         connection.pragma_update(None, "user_version", FORMAT_WITH_V2)?;

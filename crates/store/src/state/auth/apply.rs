@@ -193,6 +193,17 @@ impl Auth {
         Ok(())
     }
 
+    /// Deletes a role that has stored a limit. Tokens stay valid, unless somebody has used the role for access too.
+    pub(crate) fn drop_limit_role(&mut self, name: &str, changes: &mut Vec<AuthChange>) {
+        let has_permissions = self.role(name).is_some_and(|role| !role.permissions.is_empty());
+        if has_permissions || !self.users_with(name).is_empty() {
+            self.role_delete(name, changes).expect("the role exists, and is not the root role");
+        } else {
+            self.roles.remove(name);
+            changes.push(AuthChange::RoleRemoved(name.to_owned()));
+        }
+    }
+
     fn role_grant_permission(
         &mut self,
         name: &str,

@@ -203,6 +203,7 @@ impl Store {
             | Op::MembershipRecord(_)
             | Op::Downgrade(_)
             | Op::LeaseCheckpoint(_)
+            | Op::Limit(_)
             // Roles cover only v3 keys so far, so these operations require the root role.
             | Op::V2(_) => self.auth.check_admin(who),
         }

@@ -1,19 +1,34 @@
-//! The limits in force, as a function of the set of role names.
+//! The limits in force: those of the table, and those that release 0.5 stores as roles.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 
 use api::limits::{LIMITS_MAX, Limit, LimitTarget, LimitValues};
 
-/// The limits in force. The order in which roles were added does not matter, so a restart gives the same table.
+/// The limits in force. The order of the changes does not matter, so a restart gives the same table.
 #[derive(Debug, Default)]
 pub struct LimitTable {
-    /// Generation and name of every role that encodes a limit. No set is empty.
-    roles: BTreeMap<LimitTarget, BTreeSet<(u64, String)>>,
-    /// The first [`LIMITS_MAX`] targets of `roles`, each with the values of its last role.
+    /// No entry is empty.
+    sources: BTreeMap<LimitTarget, Sources>,
+    /// The first [`LIMITS_MAX`] targets of `sources`.
     in_force: BTreeMap<LimitTarget, LimitValues>,
     /// Local to this process.
     changes: u64,
+}
+
+/// Where the limit of one target is stored.
+#[derive(Debug, Default)]
+struct Sources {
+    row: Option<LimitValues>,
+    /// Generation and name. A limit command deletes all these roles, so one that exists is newer than the row.
+    roles: BTreeSet<(u64, String)>,
+}
+
+impl Sources {
+    fn values(&self) -> Option<LimitValues> {
+        let Some((_, name)) = self.roles.last() else { return self.row };
+        Limit::from_role_name(name).ok().map(|(limit, _)| limit.values)
+    }
 }
 
 impl LimitTable {
@@ -39,7 +54,27 @@ impl LimitTable {
 
     /// Generation and name of every role that stores a limit for `target`, oldest first.
     pub fn roles(&self, target: &LimitTarget) -> Vec<(u64, String)> {
-        self.roles.get(target).into_iter().flatten().cloned().collect()
+        self.sources.get(target).into_iter().flat_map(|it| &it.roles).cloned().collect()
+    }
+
+    /// Whether any limit is stored as a role.
+    pub fn has_roles(&self) -> bool {
+        self.sources.values().any(|sources| !sources.roles.is_empty())
+    }
+
+    /// Whether any limit is stored in the table, which only members of release 0.6 or later can do.
+    pub fn has_rows(&self) -> bool {
+        self.sources.values().any(|sources| sources.row.is_some())
+    }
+
+    /// Each limit that is stored as a role, with the names of all roles of its target.
+    pub(super) fn stored_as_roles(&self) -> Vec<(Limit, Vec<String>)> {
+        let with_roles = self.sources.iter().filter(|(_, sources)| !sources.roles.is_empty());
+        let limits = with_roles.filter_map(|(target, sources)| {
+            let roles = sources.roles.iter().map(|(_, name)| name.clone()).collect();
+            Some((Limit { target: target.clone(), values: sources.values()? }, roles))
+        });
+        limits.collect()
     }
 
     /// See [`crate::SharedStore::limits_version`].
@@ -53,22 +88,33 @@ impl LimitTable {
     }
 
     /// Records that the role `name` was added or deleted. Returns the targets whose limit may have changed.
-    pub(super) fn update(&mut self, name: &str, exists: bool) -> Vec<LimitTarget> {
+    pub(super) fn update_role(&mut self, name: &str, exists: bool) -> Vec<LimitTarget> {
         let Ok((Limit { target, .. }, generation)) = Limit::from_role_name(name) else {
             return Vec::new();
         };
-        self.changes += 1;
         let role = (generation, name.to_owned());
-        let roles = self.roles.entry(target.clone()).or_default();
+        let roles = &mut self.sources.entry(target.clone()).or_default().roles;
         if exists {
             roles.insert(role);
         } else {
             roles.remove(&role);
         }
-        if let Some(values) = newest_values(roles) {
+        self.refresh(target)
+    }
+
+    /// As [`Self::update_role`], for a row that was written or removed.
+    pub(crate) fn store(&mut self, limit: &Limit) -> Vec<LimitTarget> {
+        let row = if limit.is_removal() { None } else { Some(limit.values) };
+        self.sources.entry(limit.target.clone()).or_default().row = row;
+        self.refresh(limit.target.clone())
+    }
+
+    fn refresh(&mut self, target: LimitTarget) -> Vec<LimitTarget> {
+        self.changes += 1;
+        if let Some(values) = self.sources.get(&target).and_then(Sources::values) {
             self.in_force.insert(target.clone(), values);
         } else {
-            self.roles.remove(&target);
+            self.sources.remove(&target);
             self.in_force.remove(&target);
         }
         self.restore_bound().into_iter().chain([target]).collect()
@@ -83,14 +129,11 @@ impl LimitTable {
             return None;
         }
         let (last, _) = self.in_force.last_key_value()?;
-        let (next, roles) =
-            self.roles.range::<LimitTarget, _>((Bound::Excluded(last), Bound::Unbounded)).next()?;
-        self.in_force.insert(next.clone(), newest_values(roles)?);
+        let (next, sources) = self
+            .sources
+            .range::<LimitTarget, _>((Bound::Excluded(last), Bound::Unbounded))
+            .next()?;
+        self.in_force.insert(next.clone(), sources.values()?);
         Some(next.clone())
     }
-}
-
-fn newest_values(roles: &BTreeSet<(u64, String)>) -> Option<LimitValues> {
-    let (_, name) = roles.last()?;
-    Limit::from_role_name(name).ok().map(|(limit, _)| limit.values)
 }

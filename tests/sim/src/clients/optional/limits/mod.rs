@@ -36,8 +36,7 @@ const FILLER_BYTES: [usize; 3] = [0, 40, 300];
 const BURST_PUTS: [usize; 4] = [1, 2, 3, 8];
 const BURST_PAUSE_MAX_S: f64 = 6.0;
 
-/// A change raises the auth revision, so members propose the writes of logged-in clients again. On slow disks, more
-/// frequent changes would make all those writes time out.
+/// A change fills the token buckets, so a rate needs this long to refuse anything.
 const CHANGE_PAUSE_MIN_S: f64 = 3.0;
 const CHANGE_PAUSE_MAX_S: f64 = 14.0;
 
