@@ -115,7 +115,7 @@ pub async fn disk_space_limits_single_backups(server: Server) {
     }
     fixture.refuses("backup create --to STORE --keep 3 --incremental", "must keep 524 kB");
     status_says(&fixture, STOPPED).await;
-    assert_eq!(Vec::from_iter(fixture.list().iter().map(|backup| &backup["id"])), [&newest["id"]]);
+    assert_eq!(fixture.list(), [newest]);
 
     fs::remove_file(fixture.path("small/other")).unwrap();
     let mut elsewhere = fixture.command(1, "backup create --to STORE --keep 3 --incremental");

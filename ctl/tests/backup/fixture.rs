@@ -90,8 +90,14 @@ impl Fixture {
         backup
     }
 
+    /// The backups as `backup create` describes them, which is without their lineage.
     pub fn list(&self) -> Vec<Value> {
-        serde_json::from_value(self.json("backup list --from STORE")).unwrap()
+        let mut backups: Vec<Value> =
+            serde_json::from_value(self.json("backup list --from STORE")).unwrap();
+        for backup in &mut backups {
+            backup.as_object_mut().unwrap().remove("lineage");
+        }
+        backups
     }
 
     /// The files of a backup store in a local directory.
