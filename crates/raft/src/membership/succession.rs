@@ -146,16 +146,14 @@ async fn ask_other_clusters(shared: &Shared) -> Option<(u64, Meeting)> {
     join_all(requests).await.into_iter().flatten().next()
 }
 
-/// Without a quorum, a member does not learn that its last entries were committed. It counts them as its next start
-/// will, so that an operator's choice covers them.
+/// Counts the writes as this member's next start will, so that an operator's choice covers them. The member may never
+/// learn that its last entries were committed, even if it still believes that it has a leader.
 fn history_with_log(shared: &Shared) -> History {
     let mut history = shared.local.history();
-    if !shared.sees_quorum() {
-        let (end, read) =
-            (shared.local.machine.mark(), |next| shared.log.read(next, u64::MAX, READ_BYTES_MAX));
-        if let Err(error) = blocking(|| add_unapplied_writes(end, read, &mut history.last_write)) {
-            tracing::debug!(%error, "cannot count the writes at the end of the raft log");
-        }
+    let end = shared.local.machine.mark();
+    let read = |next| shared.log.read(next, u64::MAX, READ_BYTES_MAX);
+    if let Err(error) = blocking(|| add_unapplied_writes(end, read, &mut history.last_write)) {
+        tracing::debug!(%error, "cannot count the writes at the end of the raft log");
     }
     history
 }
