@@ -253,6 +253,7 @@ pub async fn compared_with_etcd(ours: Server, reference: Server) {
     let theirs = Cluster::start(&reference, ClusterConfig::of(1)).await;
     // 3.5 also stores the term and the voters, and 3.6 the storage version.
     let newer_pairs = if reference.at_least(3, 5) { 1 } else { 3 };
+    let lineage_pairs = 1;
     for stage in 0..3 {
         let (mut files, clients) = (Vec::new(), [ours.client(), theirs.client()]);
         for client in &clients {
@@ -263,7 +264,7 @@ pub async fn compared_with_etcd(ours: Server, reference: Server) {
         assert_eq!(here.0, there.0, "stage {stage}");
         // In a new store, 3.4 has not stored the consistent index either; 3.6 stores more.
         if (stage > 0 || newer_pairs == 1) && !reference.at_least(3, 6) {
-            assert_eq!(here.1, there.1 + newer_pairs, "stage {stage}");
+            assert_eq!(here.1, there.1 + newer_pairs + lineage_pairs, "stage {stage}");
         }
     }
 }

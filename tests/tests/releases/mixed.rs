@@ -36,13 +36,15 @@ pub fn add(suite: &mut Suite) {
         "our_leader_changes_a_mixed_membership",
     ];
     in_both_directions(suite, names, no_release.clone(), membership_changes);
-    let names =
-        ["limit_set_by_the_newest_release_is_enforced", "newest_release_enforces_our_limit"];
-    in_both_directions(suite, names, no_release.clone(), shared_limit);
+    cases!(
+        suite.on_ours(no_release.clone()),
+        limit_set_by_the_newest_release_is_enforced,
+        limit_is_refused_beside_the_newest_release
+    );
     let no_0_2 = std::env::var_os(CHARM_0_2).is_none().then(|| {
         format!("needs the build of release 0.2 in {CHARM_0_2}: run `cargo xtask test --all`")
     });
-    cases!(suite.on_ours(no_0_2), limit_is_refused_until_every_member_is_upgraded);
+    cases!(suite.on_ours(no_0_2), limit_is_refused_beside_release_0_2);
 
     let skip =
         no_release.or_else(|| etcdctl().is_none().then(|| "no etcdctl installed".to_owned()));
@@ -164,9 +166,10 @@ async fn remove(cluster: &mut Cluster, index: usize) {
     cluster.members[index].exits_within(WAIT_TIMEOUT).await;
 }
 
-/// One member sets a limit, and the two of the other version enforce it too.
-async fn shared_limit(setter: Server, others: Server) {
-    let mut cluster = Cluster::prepare(&others, ClusterConfig::of(3));
+/// The last member to be upgraded sets a limit, and the other two enforce it too.
+async fn limit_set_by_the_newest_release_is_enforced(ours: Server) {
+    let setter = newest_release(&ours);
+    let mut cluster = Cluster::prepare(&ours, ClusterConfig::of(3));
     cluster.members[0].run_as(&setter);
     cluster.members.iter_mut().for_each(Member::start);
     cluster.all_ready().await;
@@ -175,11 +178,21 @@ async fn shared_limit(setter: Server, others: Server) {
     check_limit_is_enforced(&cluster).await;
 }
 
-/// A release before 0.5 would store a limit without enforcing it.
-async fn limit_is_refused_until_every_member_is_upgraded(ours: Server) {
+async fn limit_is_refused_beside_the_newest_release(ours: Server) {
+    let earlier = newest_release(&ours);
+    limit_is_refused_until_every_member_is_upgraded(ours, earlier).await;
+}
+
+async fn limit_is_refused_beside_release_0_2(ours: Server) {
     let program = Path::new(&std::env::var_os(CHARM_0_2).unwrap()).join("bin/quorate");
+    let earlier = Server::at(program, Kind::Ours).unwrap();
+    limit_is_refused_until_every_member_is_upgraded(ours, earlier).await;
+}
+
+/// A release before 0.6 cannot apply the command that changes a limit.
+async fn limit_is_refused_until_every_member_is_upgraded(ours: Server, earlier: Server) {
     let mut cluster = Cluster::prepare(&ours, ClusterConfig::of(3));
-    cluster.members[2].run_as(&Server::at(program, Kind::Ours).unwrap());
+    cluster.members[2].run_as(&earlier);
     cluster.members.iter_mut().for_each(Member::start);
     cluster.all_ready().await;
     let mut set = set_limit(&ours, &cluster.members[0]);
@@ -188,7 +201,7 @@ async fn limit_is_refused_until_every_member_is_upgraded(ours: Server) {
         let refused = set.output().unwrap();
         let text = String::from_utf8_lossy(&refused.stderr);
         assert!(!refused.status.success(), "{refused:?}");
-        assert!(text.contains("support limits") && text.contains(&earlier_id), "{text}");
+        assert!(text.contains("0.6") && text.contains(&earlier_id), "{text}");
     };
     for leader in [2, 0] {
         make_leader(&cluster, leader).await;
