@@ -4,9 +4,10 @@ use std::fs;
 
 use base64::prelude::{BASE64_STANDARD, Engine};
 use quorate_tests::{Cluster, ClusterConfig, Server, Tmpfs};
+use serde_json::Value;
 use sha2::{Digest, Sha256};
 
-use super::fixture::{Fixture, until};
+use super::fixture::{Fixture, restore_command, until};
 
 /// A quarter of the 8 MiB of [`with_small_disk`].
 const RESERVE_BYTES: u64 = 2 << 20;
@@ -30,7 +31,7 @@ fn overwrite(fixture: &Fixture, round: u32) -> i64 {
     let noise = (0..8192).flat_map(|block| Sha256::digest(format!("{round} {block}")));
     let response =
         fixture.feed("put state -w json", &BASE64_STANDARD.encode(Vec::from_iter(noise)));
-    let response: serde_json::Value = serde_json::from_str(&response).unwrap();
+    let response: Value = serde_json::from_str(&response).unwrap();
     response["header"]["revision"].as_i64().unwrap()
 }
 
@@ -124,21 +125,54 @@ pub async fn disk_space_limits_single_backups(server: Server) {
     fixture.assert_restorable().await;
 }
 
+/// Fills the store's disk and runs a backup. Whether or not that backup fits, it frees all the space that it may.
+fn backups_left_on_full_disk(fixture: &Fixture) -> Vec<Value> {
+    fs::write(fixture.path("small/other"), vec![1; 6 << 20]).unwrap();
+    fixture.command(0, "backup create --to STORE --keep 3").output().unwrap();
+    fixture.list()
+}
+
+fn full(fixture: &Fixture) -> Value {
+    fixture.json("backup create --to STORE")
+}
+
+/// A new cluster serves a moment before its leader has assigned the identity.
+async fn wait_for_identity(fixture: &Fixture) {
+    until("backups record the cluster's identity", || {
+        fixture.run("backup create --to scratch");
+        let listed = fixture.json("backup list --from scratch");
+        listed.as_array().unwrap().last().unwrap()["lineage"]["identity"].is_string()
+    })
+    .await;
+}
+
+fn lose_data(fixture: &mut Fixture) {
+    let member = &mut fixture.cluster.members[0];
+    member.kill();
+    fs::remove_dir_all(member.data_dir()).unwrap();
+}
+
+async fn start_again(fixture: &mut Fixture) {
+    fixture.cluster.members[0].start();
+    fixture.cluster.members[0].ready().await;
+    wait_for_identity(fixture).await;
+}
+
 pub async fn disk_space_costs_no_timeline_its_last_chain(server: Server) {
     let (mut fixture, _disk) = with_small_disk(&server, 1).await;
     let mut stranger = Fixture::start(&server).await;
     stranger.store.clone_from(&fixture.store);
-    let full = |cluster: &Fixture| cluster.json("backup create --to STORE");
     let mut kept = vec![full(&stranger), full(&stranger)];
+    wait_for_identity(&fixture).await;
     overwrite(&fixture, 0);
     full(&fixture);
     kept.push(full(&fixture));
 
-    let member = &mut fixture.cluster.members[0];
-    member.kill();
-    fs::remove_dir_all(member.data_dir()).unwrap();
-    member.start();
-    member.ready().await;
+    lose_data(&mut fixture);
+    let selection = format!("--cluster-id {}", kept[2]["cluster_id"].as_str().unwrap());
+    let restore = restore_command(&mut fixture.cluster.members[0], &selection);
+    fixture.run(&restore);
+    start_again(&mut fixture).await;
     full(&fixture);
     let before = fixture.list();
     fixture.refuses(
@@ -147,10 +181,23 @@ pub async fn disk_space_costs_no_timeline_its_last_chain(server: Server) {
     );
     assert_eq!(fixture.list(), before, "a second restore may need the earlier timeline");
 
-    fs::write(fixture.path("small/other"), vec![1; 6 << 20]).unwrap();
-    // Whether or not this backup fits, it frees all the space that it may.
-    fixture.command(0, "backup create --to STORE --keep 3").output().unwrap();
-    let left = fixture.list();
+    let left = backups_left_on_full_disk(&fixture);
     assert_eq!(left[..3], kept);
     assert_eq!(left.len(), 4);
+}
+
+/// A member that restarts empty has the cluster ID of the lost data, but another identity.
+pub async fn disk_space_costs_lost_data_no_chain(server: Server) {
+    let (mut fixture, _disk) = with_small_disk(&server, 1).await;
+    wait_for_identity(&fixture).await;
+    overwrite(&fixture, 0);
+    let kept = [full(&fixture), full(&fixture)];
+
+    lose_data(&mut fixture);
+    start_again(&mut fixture).await;
+    assert_eq!(full(&fixture)["cluster_id"], kept[0]["cluster_id"]);
+
+    let left = backups_left_on_full_disk(&fixture);
+    assert_eq!(left[..2], kept);
+    assert_eq!(left.len(), 3);
 }

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 use std::time::{Duration, Instant};
 
-use quorate_tests::{Cluster, ClusterConfig, Process, Server, eventually_within};
+use quorate_tests::{Cluster, ClusterConfig, Member, Process, Server, eventually_within};
 use serde_json::Value;
 
 /// The timeout of every wait, generous enough for a busy machine.
@@ -121,13 +121,7 @@ impl Fixture {
     pub async fn restore_as(&self, config: ClusterConfig, flags: &str) -> (Self, Value) {
         let mut cluster = Cluster::prepare(&Server::ours().unwrap(), config);
         let member = &mut cluster.members[0];
-        let (directory, url) = (member.data_dir(), member.peer_url());
-        let told = self.json(&format!(
-            "backup restore --from STORE {flags} --data-dir {} --name m1 --initial-cluster m1={url} \
-             --initial-advertise-peer-urls {url} --initial-cluster-token {}",
-            directory.display(),
-            member.flags_mut().token
-        ));
+        let told = self.json(&restore_command(member, flags));
         member.start();
         let fixture =
             Self { cluster, store: self.store.clone(), variables: self.variables.clone() };
@@ -171,6 +165,17 @@ impl Runner {
     pub async fn has(&self, done: &str, revision: i64) {
         self.wait_for_log(&[done, &format!("(revision {revision},")]).await;
     }
+}
+
+/// The command line that restores a backup into the data directory of the single member `m1`.
+pub fn restore_command(member: &mut Member, flags: &str) -> String {
+    let (directory, url) = (member.data_dir(), member.peer_url());
+    format!(
+        "backup restore --from STORE {flags} --data-dir {} --name m1 --initial-cluster m1={url} \
+         --initial-advertise-peer-urls {url} --initial-cluster-token {}",
+        directory.display(),
+        member.flags_mut().token
+    )
 }
 
 pub async fn until(what: &str, mut holds: impl FnMut() -> bool) {

@@ -92,7 +92,8 @@ pub fn add(suite: &mut Suite) {
         disk_space::disk_space_is_freed_for_other_files,
         disk_space::disk_space_limits_the_spool,
         disk_space::disk_space_limits_single_backups,
-        disk_space::disk_space_costs_no_timeline_its_last_chain
+        disk_space::disk_space_costs_no_timeline_its_last_chain,
+        disk_space::disk_space_costs_lost_data_no_chain
     );
     cases!(suite.on_ours(no_mount), encoding::a_store_needs_space_for_one_more);
     cases!(
