@@ -42,6 +42,8 @@ pub(crate) struct Judge {
     leaderless_for: Duration,
 
     uncommitted: Uncommitted,
+    /// This member leads, and none of its entries is late.
+    leads_promptly: Streak,
     /// How long commits have waited for this leader's links. Shrinks slowly while they do not.
     blocking_for: Duration,
     handover: Option<StartedHandover>,
@@ -103,6 +105,7 @@ impl Judge {
             leader_was_late_at: None,
             leaderless_for: Duration::ZERO,
             uncommitted: Uncommitted::default(),
+            leads_promptly: Streak::default(),
             blocking_for: Duration::ZERO,
             handover: None,
             episode: None,
@@ -122,6 +125,7 @@ impl Judge {
         self.measure_blocking(now, pause, sample);
         // A prompt member has applied this index.
         let due = self.last_index.note(now, sample.last_index, self.limits.prompt_commit);
+        self.forget_late_predecessor(now, sample, due);
         let handover = self.judge_leadership(now, sample, due);
         let under_way =
             self.handover.as_ref().filter(|it| now - it.at < self.limits.handover_takes);
@@ -277,6 +281,14 @@ impl Judge {
         } else {
             let forgotten = pause / self.limits.blocking_forgotten_slower;
             self.blocking_for = self.blocking_for.saturating_sub(forgotten);
+        }
+    }
+
+    /// A leader that has committed promptly for a while does not share its predecessor's fault.
+    fn forget_late_predecessor(&mut self, now: Instant, sample: &Sample, due: u64) {
+        self.leads_promptly.note(now, sample.is_leader && sample.applied >= due);
+        if self.leads_promptly.has_lasted(now, self.limits.other_fault_after) {
+            self.leader_was_late_at = None;
         }
     }
 

@@ -39,6 +39,7 @@ pub(crate) struct Thresholds {
     pub(crate) blocking_leader_after: Duration,
     pub(crate) blocking_forgotten_slower: u32,
     pub(crate) same_fault_within: Duration,
+    pub(crate) other_fault_after: Duration,
     pub(crate) drain_above_sync: Duration,
     pub(crate) drain: Duration,
     pub(crate) handover_takes: Duration,
@@ -108,6 +109,8 @@ impl Thresholds {
             blocking_forgotten_slower: 8,
             // If the previous leader's commits waited too, the whole network is slow, and an election only adds to that.
             same_fault_within: 30 * unit,
+            // Prompt commits for this long show that the network has recovered. The clients have written again by then.
+            other_fault_after: 4 * unit,
             // To follow a successor, a leader syncs its pending entries and two votes. That then outlasts 5 s.
             drain_above_sync: 3 * SECOND / 4,
             // One pause to steer the clients away, and two for their last writes.
