@@ -143,7 +143,12 @@ impl LogHistory {
     }
 
     fn drop_oldest(&mut self) {
-        self.spans.drain(..self.spans.len().saturating_sub(TERMS_MAX));
+        self.keep_newest(TERMS_MAX);
+    }
+
+    /// Forgets all but this many terms.
+    pub(crate) fn keep_newest(&mut self, terms: usize) {
+        self.spans.drain(..self.spans.len().saturating_sub(terms));
     }
 
     /// The last entry of the log.
@@ -198,7 +203,8 @@ impl LogHistory {
     }
 
     /// Fills the gaps that snapshots have left from the history of the leader, which must not contradict this one.
-    /// Otherwise a cluster would forget its past as its members are replaced.
+    /// Otherwise a cluster would forget its past as its members are replaced. An echo supplies the newest terms, and the
+    /// next handshake the others.
     pub(crate) fn fill_from(&mut self, leader: &Self) {
         let Some(committed) = self.committed() else { return };
         if !leader.includes(self) {

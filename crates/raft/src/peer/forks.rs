@@ -30,6 +30,10 @@ use crate::model::types::{LogId, TypeConfig, Vote};
 /// Peers that are tracked: far more than a cluster has members.
 const PEERS_MAX: usize = 64;
 
+/// The terms in an echo. With the marks of seven members, it then fits one packet and passes a link with a wrong MTU. The
+/// connection's handshake has compared the older terms.
+const ECHO_TERMS_MAX: usize = 16;
+
 /// The candidate of a vote that only ends a term. A real member would take such a vote for its own candidacy.
 const NO_MEMBER: u64 = 0;
 
@@ -155,6 +159,15 @@ impl ForkDetector {
     pub(crate) fn report(&self) -> HistoryReport {
         let leads = *self.role.lock() == QuorumRole::Leader;
         HistoryReport { leads, history: self.history.lock().clone() }
+    }
+
+    /// The report for an echo. It is complete while a fork is known, because a shorter one could hide that fork.
+    pub(crate) fn recent_report(&self) -> HistoryReport {
+        let mut report = self.report();
+        if *self.status.borrow() == ForkStatus::default() {
+            report.history.keep_newest(ECHO_TERMS_MAX);
+        }
+        report
     }
 
     /// Whether the history of `peer` is known to contradict this member's.

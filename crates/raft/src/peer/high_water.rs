@@ -105,9 +105,14 @@ impl HighWaterMarks {
 }
 
 impl LocalMember {
-    /// The high-water marks and the log history, as every handshake and echo carries them.
+    /// The high-water marks and the log history, as every handshake carries them.
     pub(crate) fn log_summary(&self) -> Bytes {
         [self.high_water.encoded(), self.forks.report().to_bytes()].concat().into()
+    }
+
+    /// As [`Self::log_summary`], with only the newest terms, as every echo carries them.
+    pub(crate) fn recent_log_summary(&self) -> Bytes {
+        [self.high_water.encoded(), self.forks.recent_report().to_bytes()].concat().into()
     }
 
     /// Processes a peer's [`Self::log_summary`]. Earlier releases send only the marks, or nothing.

@@ -53,7 +53,7 @@ impl Opener {
 
     /// The payload of an echo request.
     pub(crate) fn marks(&self) -> bytes::Bytes {
-        self.local.log_summary()
+        self.local.recent_log_summary()
     }
 
     pub(crate) fn local(&self) -> &LocalMember {

@@ -35,6 +35,7 @@ pub const ALL: &[Scenario] = &[
     ("links_of_the_leader_drop_large_packets", || drop_large_packets(3, leader)),
     ("links_of_the_leader_of_seven_drop_large_packets", || drop_large_packets(7, leader)),
     ("links_of_a_follower_drop_large_packets", || drop_large_packets(3, follower)),
+    ("links_drop_large_packets_after_many_terms", links_drop_large_packets_after_many_terms),
 ];
 
 const FIREWALL_IDLE_MAX: Duration = Duration::from_secs(5);
@@ -71,7 +72,20 @@ fn recur(mut script: Script, recurring: &RecurringFault) -> Script {
 }
 
 fn drop_large_packets(size: usize, choose: fn(&Script) -> Vec<MachineId>) -> Script {
-    let mut script = Script::running(Setup::of_size(size));
+    drop_large_packets_in(Script::running(Setup::of_size(size)), choose)
+}
+
+/// An echo carries the log's history, which grows with every term.
+fn links_drop_large_packets_after_many_terms() -> Script {
+    let mut script = Script::running(Setup::of_size(3));
+    for _ in 0..32 {
+        script.suffer(Fault::MoveLeader(script.followers()[0]), 1);
+    }
+    script.expect_healthy(20);
+    drop_large_packets_in(script, leader)
+}
+
+fn drop_large_packets_in(mut script: Script, choose: fn(&Script) -> Vec<MachineId>) -> Script {
     let (before, sick) = (script.member_ids(), choose(&script));
     let lasting = LastingFault::disabling(Fault::MtuBlackHole(sick[0]), sick);
     assert_eq!(script.check_service(&lasting), Ok(()));
