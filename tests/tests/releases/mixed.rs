@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use quorate_tests::{
     Client, Cluster, ClusterConfig, Duplex, Kind, Member, Server, Suite, WebRequest, cases,
-    etcdctl, eventually, fetch, pb, v2,
+    etcdctl, eventually, eventually_within, fetch, pb, v2,
 };
 
 use super::{output, quoratectl, restore_into};
@@ -245,8 +245,10 @@ async fn check_limit_is_enforced(cluster: &Cluster) {
 
 /// A follower is down while the others purge their logs, so that only a snapshot can bring it up to date.
 async fn raft_snapshot(sender: Server, receiver: Server) {
-    let shape =
-        ClusterConfig::of(3).flag("--snapshot-count=50").flag("--snapshot-catchup-entries=10");
+    const SNAPSHOT_COUNT: usize = 50;
+    let shape = ClusterConfig::of(3)
+        .flag(format!("--snapshot-count={SNAPSHOT_COUNT}"))
+        .flag("--snapshot-catchup-entries=10");
     let mut cluster = Cluster::prepare(&sender, shape);
     cluster.members[2].run_as(&receiver);
     cluster.members.iter_mut().for_each(Member::start);
@@ -258,9 +260,18 @@ async fn raft_snapshot(sender: Server, receiver: Server) {
     v2::write(&cluster.members[0], "PUT keys/dir/late?value=2").await;
     let oldest = fill(&cluster.client(), &cluster.members[0].client_url()).await;
 
-    cluster.members[2].start();
-    eventually("the follower has installed a snapshot", async || {
-        has_installed_a_snapshot(&cluster.members[2]).await.then_some(())
+    // A purge waits for a commit of the database, and no member reports it. A follower that is back sooner gets the log.
+    eventually_within(WAIT_TIMEOUT, "the follower has installed a snapshot", async || {
+        cluster.members[2].start();
+        cluster.members[2].ready().await;
+        if has_installed_a_snapshot(&cluster.members[2]).await {
+            return Some(());
+        }
+        cluster.members[2].kill();
+        for _ in 0..2 * SNAPSHOT_COUNT {
+            cluster.members[0].client().put(put("filler", "1")).await.unwrap();
+        }
+        None
     })
     .await;
     // The installed database must also open at the next start. Only a leader answers from its own leases.
