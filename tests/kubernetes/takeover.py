@@ -135,10 +135,10 @@ class Case(Namespace):
         assert [f"{server}:" in image for image in images] == [True] * self.size(server), images
         left = self.sh("kubectl get services,pods -o jsonpath='{.items[*].metadata.name} {.items[*].spec.selector}'")
         assert not any(word in left for word in ("pod-name", "bridge", "helper")), left
-        if is_outage:
+        if is_outage or "large" in self.words:
             return self.holders.start()
         self.holders.verify()
-        assert sum(pauses) <= pause_max_s or "large" in self.words, "clients paused for too long"
+        assert sum(pauses) <= pause_max_s, "clients paused for too long"
 
     def next_day(self):
         """The guide's upgrade, and an eviction."""
@@ -170,7 +170,7 @@ class Case(Namespace):
         self.client.call("lease/grant", TTL=5, ID=8)
         with subprocess.Popen("exec kubectl exec holders -c service -- etcdctl lease keep-alive 8", stdout=subprocess.DEVNULL, **self.options):
             try:
-                self.sh(self.command(False).replace(" --yes", "") + " </dev/null", refusal="longer than the shortest lease, 5 s")
+                self.sh(self.command(False).replace(" --yes", "") + " </dev/null", refusal="may outlast the shortest lease, 5 s")
             finally:
                 self.client.call("lease/revoke", ID=8)
         assert "quorate/takeover" not in self.sh("kubectl get statefulset x-etcd -o json")

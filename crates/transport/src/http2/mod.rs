@@ -91,14 +91,6 @@ pub(crate) async fn serve<S, H, F>(
     }
 }
 
-/// Wraps a connection for an HTTP/2 server outside this crate, so that it accepts the requests of etcd's Go clients.
-pub fn compatible<S>(stream: S) -> impl AsyncRead + AsyncWrite + Unpin
-where
-    S: AsyncRead + AsyncWrite + Unpin,
-{
-    CompatStream::new(stream, Pings::lenient(Arc::default()), Rejections::default())
-}
-
 fn builder(settings: &Settings) -> http2::Builder<InlineExecutor> {
     let mut builder = http2::Builder::new(InlineExecutor);
     builder

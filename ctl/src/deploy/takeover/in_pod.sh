@@ -36,17 +36,7 @@ receive_copy() {
 # bridge MEMBER_HOST LISTEN_ADDRESS: the command of the bridge pod.
 bridge() {
     host=$1
-    [ -e users.db ] || ctl auth status | grep -q 'Status: false' || ctl snapshot save users.db
     ctl takeover --bridge="$2" "$ETCD_NAME"
-}
-
-# In the bridge pod, which confirms lease renewals only between these two.
-begin_switch() {
-    : >switching
-}
-
-end_switch() {
-    rm -f switching
 }
 
 # Prints the size of the database and the free space, in KiB.

@@ -35,11 +35,8 @@ pub struct Peer {
 impl Workload {
     /// Calls a function of `in_pod.sh`.
     pub async fn in_pod(&self, ordinal: u64, words: &[&str]) -> Result<String, Failure> {
-        self.in_named_pod(&self.pod_name(ordinal), words).await
-    }
-
-    pub async fn in_named_pod(&self, pod: &str, words: &[&str]) -> Result<String, Failure> {
-        let outcome = self.kubectl.output(&exec(pod, CONTAINER, words)).await;
+        let pod = self.pod_name(ordinal);
+        let outcome = self.kubectl.output(&exec(&pod, CONTAINER, words)).await;
         outcome.map_err(|error| {
             let is_password = matches!(error, KubectlError::AuthenticationFailed { .. });
             let hint = if is_password { "; put root's password into the pod's Secret" } else { "" };

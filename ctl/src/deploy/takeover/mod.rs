@@ -10,7 +10,7 @@
 //! | `kubectl`, `workload`, `members`, `helper_pod`, `routing` | access to Kubernetes, the members, their claims and their Services |
 //! | `checks`, `trial` | refuse |
 //! | `steps`, `shrink`, `switch` | execute |
-//! | `bridge` | runs in a pod, and keeps leases alive during the switch |
+//! | `bridge` | runs in a pod, and gives clients one address during the switch |
 
 mod bridge;
 mod checks;

@@ -37,6 +37,11 @@ pub fn estimate_s(
     Ok(start_s + cpu_ms.div_ceil(millicores.clamp(1, MILLICORES_MAX)))
 }
 
+/// etcd's client renews a lease after a third of its TTL, so only two thirds may be left when the pause begins.
+pub fn may_outlast_lease(pause_s: u64, ttl_s: u64) -> bool {
+    pause_s > ttl_s - ttl_s.div_ceil(3)
+}
+
 /// Whether the command carries the former chart's defaults over to the new one.
 pub fn keeps_defaults(apply: &[String]) -> bool {
     let mut words = apply.iter().flat_map(|argument| argument.split_whitespace());
@@ -62,6 +67,12 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn pause_may_begin_just_before_a_renewal() {
+        assert!(!may_outlast_lease(10, 15));
+        assert!(may_outlast_lease(11, 15));
+    }
 
     #[test]
     fn estimate_uses_the_cpu_limit_that_the_new_pod_will_have() {

@@ -67,16 +67,10 @@ pub async fn use_bridge(workload: &Workload) -> Result<(), Failure> {
     route_all(workload, Route::Bridge).await
 }
 
-/// Lets the bridge confirm renewals, until [`remove_bridge`].
-pub async fn begin_switch(workload: &Workload) -> Result<(), Failure> {
-    workload.in_named_pod(&bridge_name(workload), &["begin_switch"]).await.map(drop)
-}
-
 /// Routes clients to pod 0 again, and deletes the bridge if there is one.
 pub async fn remove_bridge(workload: &Workload) -> Result<(), Failure> {
     if has_ready_bridge(workload).await? {
         route_all(workload, Route::FirstPod).await?;
-        workload.in_named_pod(&bridge_name(workload), &["end_switch"]).await?;
         wait_for_dns(workload).await?;
     }
     pin_service(workload).await?;

@@ -91,9 +91,9 @@ fn confirm_pause(
     complain(&format!("      reads and writes will pause for about {pause_s} s"))?;
     let leases = snapshot.leases().map_err(unreadable)?;
     match leases.iter().map(|(_, ttl_s)| ttl_s.unsigned_abs()).min() {
-        Some(ttl_s) if ttl_s < pause_s => flags.confirm(&format!(
-            "the pause is longer than the shortest lease, {ttl_s} s. Leases of 10 s or more are still renewed \
-             over gRPC, but a client that uses HTTP, or must write within that time, may give up its lease"
+        Some(ttl_s) if pause::may_outlast_lease(pause_s, ttl_s) => flags.confirm(&format!(
+            "the pause may outlast the shortest lease, {ttl_s} s. No lease is renewed during the pause, so a \
+             client may give up its lease, and with it a lock or its leadership"
         )),
         _ => Ok(()),
     }

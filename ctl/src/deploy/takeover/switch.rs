@@ -52,8 +52,8 @@ async fn protect_clients(
             workload.is_own()?;
             routing::remove_bridge(workload).await?;
             return flags.confirm(&format!(
-                "cannot start the bridge pod: {error}. Without it, no lease is renewed during the pause, and \
-                 clients that use the pods' DNS names wait up to a minute longer"
+                "cannot start the bridge pod: {error}. Without it, clients that use the pods' DNS names wait up \
+                 to a minute longer, and may lose their leases"
             ));
         }
     }
@@ -61,7 +61,7 @@ async fn protect_clients(
     if will_pause {
         routing::wait_for_dns(workload).await?;
     }
-    routing::begin_switch(workload).await
+    Ok(())
 }
 
 async fn replace_pod(workload: &Workload, server: Server) -> Result<(), Failure> {
