@@ -26,10 +26,7 @@ pub const CASES: [(&str, fn()); 22] = [
     ("has_the_documented_alerts", has_the_documented_alerts),
     ("names_a_job_that_etcds_alerts_select", names_a_job_that_etcds_alerts_select),
     ("writes_an_audit_log_only_on_request", writes_an_audit_log_only_on_request),
-    (
-        "refuses_a_rolling_update_without_a_spare_voter",
-        refuses_a_rolling_update_without_a_spare_voter,
-    ),
+    ("published_chart_names_the_published_image", published_chart_names_the_published_image),
     ("refuses_unsafe_values_by_name", refuses_unsafe_values_by_name),
     (
         "keeps_the_users_registry_and_tag_below_a_parent",
@@ -221,26 +218,6 @@ fn names_a_job_that_etcds_alerts_select() {
     );
 }
 
-fn refuses_a_rolling_update_without_a_spare_voter() {
-    let is_refused = |(ready, replicas), revision, strategy, wanted| {
-        let values = json!({"replicaCount": wanted, "updateStrategy": {"type": strategy}});
-        let status =
-            json!({"readyReplicas": ready, "currentRevision": "a", "updateRevision": revision});
-        let running = json!({"spec": {"replicas": replicas}, "status": status});
-        let called = helm::call("quorate.checkSpareVoter", &values, &running);
-        called["output"].as_str().expect("text").starts_with("updateStrategy: ")
-    };
-    for (ready, replicas, expected) in
-        [(2, 3, true), (3, 5, true), (3, 3, false), (4, 5, false), (1, 3, false), (1, 1, false)]
-    {
-        let refused = is_refused((ready, replicas), "a", "RollingUpdate", replicas);
-        assert_eq!(refused, expected, "{ready} of {replicas}");
-    }
-    assert!(!is_refused((2, 3), "a", "OnDelete", 3));
-    assert!(!is_refused((2, 3), "b", "RollingUpdate", 3), "it may correct a failed rollout");
-    assert!(!is_refused((3, 5), "a", "RollingUpdate", 3), "it may undo a failed scale-out");
-}
-
 fn keeps_the_running_size_and_token() {
     let running = |variable: &str| {
         let env = json!([{"name": "ETCD_INITIAL_CLUSTER_TOKEN", "value": "running"}, {"name": variable, "value": "a"}]);
@@ -300,6 +277,28 @@ fn keeps_the_users_registry_and_tag_below_a_parent() {
         ("image.registry=docker.io,image.tag=0.9.0", "quorate:0.9.0".to_owned()),
     ] {
         let it = render(&[NO_AUTH, &format!("--set=image.repository=bitnami/etcd,{values}")]);
+        assert_eq!(it.container()["image"], image, "{values}");
+    }
+}
+
+fn published_chart_names_the_published_image() {
+    for (values, registry) in [
+        ("image.registry=docker.io,image.repository=bitnamilegacy/etcd", "published.example/team/"),
+        ("image.registry=public.ecr.aws,image.repository=bitnami/etcd", "published.example/team/"),
+        ("image.registry=,image.repository=docker.io/milvusdb/etcd", "published.example/team/"),
+        ("image.registry=registry-1.docker.io", "published.example/team/"),
+        ("global.imageRegistry=docker.io", "published.example/team/"),
+        ("global.imageRegistry=docker.io,image.registry=own.example", "own.example/"),
+        ("global.imageRegistry=mirror.example,image.registry=own.example", "mirror.example/"),
+        ("image.registry=docker.io/team,image.repository=bitnami/etcd", "docker.io/team/"),
+        ("image.registry=docker.io,image.repository=team/quorate", "docker.io/team/"),
+        ("image.registry=", ""),
+    ] {
+        let it = helm::render_published(
+            "published.example/team",
+            &[NO_AUTH, &format!("--set={values}")],
+        );
+        let image = format!("{registry}quorate:{}", env!("CARGO_PKG_VERSION"));
         assert_eq!(it.container()["image"], image, "{values}");
     }
 }

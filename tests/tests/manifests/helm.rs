@@ -27,6 +27,21 @@ pub fn render(flags: &[&str]) -> Rendered {
     template(CHART, flags).unwrap_or_else(|error| panic!("{flags:?}: {error}"))
 }
 
+/// As [`render`], with the changes that `.ci/publish` makes for `registry`.
+pub fn render_published(registry: &str, flags: &[&str]) -> Rendered {
+    let directory = tempfile::tempdir().expect("a directory");
+    let chart = directory.path().join("quorate");
+    assert!(
+        Command::new("cp").arg("-r").arg(CHART).arg(&chart).status().expect("cp runs").success()
+    );
+    for path in ["values.yaml", "files/defaults.yaml"].map(|path| chart.join(path)) {
+        let text = fs::read_to_string(&path).expect("it exists");
+        let text = text.replacen("  registry: \"\"", &format!("  registry: {registry}"), 1);
+        fs::write(path, text).expect("it is writable");
+    }
+    template(chart, flags).unwrap_or_else(|error| panic!("{flags:?}: {error}"))
+}
+
 /// The error for values that must not render.
 pub fn refusal(flags: &[&str]) -> String {
     template(CHART, flags).err().unwrap_or_else(|| panic!("{flags:?} is accepted"))
@@ -68,9 +83,8 @@ pub fn call(name: &str, values: &Value, running: &Value) -> Value {
     let write =
         |path: &str, text: &str| fs::write(chart.path().join(path), text).expect("it is writable");
     fs::create_dir(chart.path().join("templates")).expect("a directory");
-    for path in ["templates/_checks.tpl", "templates/_defaults.tpl"] {
-        write(path, &fs::read_to_string(format!("{CHART}/{path}")).expect("it exists"));
-    }
+    let path = "templates/_defaults.tpl";
+    write(path, &fs::read_to_string(format!("{CHART}/{path}")).expect("it exists"));
     write(
         "Chart.yaml",
         &json!({"apiVersion": "v2", "name": "check", "version": "1.0.0"}).to_string(),

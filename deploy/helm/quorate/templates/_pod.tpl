@@ -5,17 +5,26 @@
 {{- if regexMatch "(^|/)(bitnami[a-z]*|milvusdb|openebs)/etcd$" .Values.image.repository }}true{{ end -}}
 {{- end -}}
 
-{{/* Beside such a repository, Docker Hub, a tag of etcd and a digest are the parent's too. Others are the user's. */}}
+{{/*
+Beside such a repository, a tag of etcd and a digest are the parent's too. No public registry has an image `quorate` without
+an owner, so the chart's own registry replaces it. .ci/publish sets that in files/defaults.yaml, which no value overrides.
+*/}}
 {{- define "quorate.image" -}}
 {{- $image := .Values.image -}}
+{{- $ownRegistry := (.Files.Get "files/defaults.yaml" | fromYaml).image.registry -}}
 {{- if include "quorate.namesEtcdImage" . -}}
-{{- $registry := $image.registry | default "" -}}
 {{- $tag := $image.tag | default "" | toString -}}
-{{- $image = dict "repository" "quorate"
-  "registry" (regexMatch "(^|\\.)docker\\.io$" $registry | ternary "" $registry)
+{{- $image = dict "repository" "quorate" "registry" ($image.registry | default $ownRegistry)
   "tag" (regexMatch "^(latest$|v?3([.-]|$))" $tag | ternary "" $tag) -}}
 {{- end -}}
-{{- $registry := .Values.global.imageRegistry | default $image.registry -}}
+{{- $registries := list .Values.global.imageRegistry $image.registry | compact -}}
+{{- $registry := first $registries -}}
+{{- if and $registry (eq $image.repository "quorate") -}}
+{{- $registry = $ownRegistry -}}
+{{- range reverse $registries -}}
+{{- if not (regexMatch "^((.*\\.)?docker\\.io|quay\\.io|ghcr\\.io|public\\.ecr\\.aws)$" .) }}{{ $registry = . }}{{ end -}}
+{{- end -}}
+{{- end -}}
 {{- with $registry }}{{ . }}/{{ end }}{{ $image.repository -}}
 {{- if $image.digest }}@{{ $image.digest }}{{ else }}:{{ $image.tag | default .Chart.AppVersion }}{{ end -}}
 {{- end -}}
