@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """chart.py [CASE...]: the guide's commands, and the chart's decisions that depend on a live release. See README.md."""
-import json, sys
+import json, subprocess, sys
 
 sys.dont_write_bytecode = True
 from lab import Namespace, Recipes, eventually, main
@@ -72,5 +72,37 @@ class Case(Namespace):
         self.sh(f"{upgrade},replicaCount=3" + ("" if is_helm_3 else " --force-conflicts"))
         assert size() == 3
 
+    def corrections(self):
+        """A corrected template reaches every pod, before and after the cluster has data."""
+        upgrade = f"{UPGRADE} --set auth.rbac.create=false"
+        wait = lambda path, value: eventually(lambda: self.sh(f"kubectl wait pod x-etcd-0 x-etcd-1 x-etcd-2 --for=jsonpath='{{{path}}}'={value}"))
+        self.sh(f"{upgrade},image.tag=missing,image.pullPolicy=Never")
+        wait(".status.containerStatuses[0].state.waiting.reason", "ErrImageNeverPull")
+        self.sh(upgrade)
+        self.settle()
+        self.sh("kubectl exec x-etcd-0 -- etcdctl put kept 1",
+                f"{upgrade},updateStrategy.type=OnDelete,args={{--no-such-flag}}", "kubectl delete pod x-etcd-0 x-etcd-1 x-etcd-2")
+        wait(".status.containerStatuses[0].lastState.terminated.reason", "Error")
+        # Like Argo CD, this sees no running release.
+        self.sh("helm template x deploy/helm/quorate --set auth.rbac.create=false --no-hooks | kubectl apply --server-side --force-conflicts --field-manager=helm -f -")
+        self.settle()
+        assert self.sh("kubectl exec x-etcd-0 -- etcdctl get kept") == "kept\n1\n"
 
-main(Case, ["guide", "upgrades"])
+    def spare(self):
+        """A rolling update begins while pod 0 is down. Pod 2 must serve until that pod is back."""
+        upgrade = f"{UPGRADE} --set auth.rbac.create=false"
+        self.sh(upgrade)
+        self.settle()
+        image = self.sh("kubectl get pod x-etcd-0 -o jsonpath={.spec.containers[0].image}")
+        self.sh("kubectl set image pod/x-etcd-0 etcd=missing.invalid/missing", "kubectl wait pod/x-etcd-0 --for=condition=Ready=false --timeout=60s",
+                f"{upgrade},podAnnotations.release=next")
+        eventually(lambda: self.sh("kubectl logs x-etcd-2 | grep 'the quorum depends on this member'"))
+        self.sh("kubectl exec x-etcd-1 -- etcdctl put during 1")
+        with subprocess.Popen("kubectl logs --follow x-etcd-2", stdout=subprocess.PIPE, **self.options) as follower:
+            self.sh(f"kubectl set image pod/x-etcd-0 etcd={image}")
+            log = follower.stdout.read()
+        assert "stopped" in log and "the grace period is over" not in log, log
+        self.settle()
+
+
+main(Case, ["guide", "upgrades", "corrections", "spare"])

@@ -81,6 +81,7 @@ pub struct Lifecycle {
     certificates: OnceLock<Arc<Certificates>>,
     data_dir: OnceLock<PathBuf>,
     waits: OperatorWaits,
+    blocks_rollout: Arc<AtomicBool>,
 }
 
 impl Lifecycle {
@@ -100,6 +101,7 @@ impl Lifecycle {
             certificates: OnceLock::new(),
             data_dir: OnceLock::new(),
             waits: OperatorWaits::default(),
+            blocks_rollout: Arc::default(),
         };
         (Arc::new(lifecycle), received)
     }
@@ -112,6 +114,11 @@ impl Lifecycle {
     /// The conditions that need an operator; the member shares them.
     pub fn waits(&self) -> &OperatorWaits {
         &self.waits
+    }
+
+    /// Set while a rolling update waits for this pod to be ready, and the pods that it has yet to replace are all down.
+    pub fn blocks_rollout(&self) -> &Arc<AtomicBool> {
+        &self.blocks_rollout
     }
 
     /// The process start time, in seconds since the Unix epoch.

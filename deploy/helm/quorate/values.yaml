@@ -322,7 +322,7 @@ customReadinessProbe: {}
 
 # Replaces the preStop hook, which keeps a member serving for 5 s while the Service stops routing to it.
 lifecycleHooks: {}
-# By default 95: on a scale-in, members leave the cluster one at a time.
+# By default 95: on a scale-in, members leave the cluster one at a time, and in a rolling update they wait for a spare voter.
 terminationGracePeriodSeconds: ""
 
 updateStrategy:

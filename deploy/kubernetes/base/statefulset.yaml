@@ -97,8 +97,9 @@ spec:
             timeoutSeconds: 10
             failureThreshold: 12
           # If all disks are full, the members stay in the Service, so that clients can delete keys.
+          # With `rollout`, a corrected template reaches every pod even if the members are all down.
           readinessProbe:
-            httpGet: {path: "/readyz?exclude=disk_space", port: metrics}
+            httpGet: {path: "/readyz?exclude=disk_space&rollout", port: metrics}
             periodSeconds: 2
             timeoutSeconds: 5
             failureThreshold: 3

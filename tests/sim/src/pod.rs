@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use agent::member::lifecycle::Lifecycle;
 use agent::roles::boot::Boot;
-use agent::roles::member::Supervisor;
 use agent::roles::member::joining::Joined;
+use agent::roles::member::{StopPlan, Supervisor};
 use futures::future::BoxFuture;
 use tokio::sync::watch;
 
@@ -38,9 +38,10 @@ impl Supervisor for Pod {
         self.boot.join(raft, lifecycle)
     }
 
-    fn time_to_leave(&self) -> BoxFuture<'_, Option<Duration>> {
+    fn plan_stop(&self) -> BoxFuture<'_, StopPlan> {
         let is_scaled_in =
             self.facts.borrow().desired_names.iter().any(|names| !names.contains(&self.name));
-        Box::pin(std::future::ready(is_scaled_in.then_some(TIME_TO_LEAVE)))
+        let plan = if is_scaled_in { StopPlan::Leave(TIME_TO_LEAVE) } else { StopPlan::Stop };
+        Box::pin(std::future::ready(plan))
     }
 }

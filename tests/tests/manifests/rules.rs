@@ -39,10 +39,12 @@ fn of_any(it: &Rendered) {
 
 fn probes_never_kill_for_a_lost_quorum(it: &Rendered) {
     let environment = it.environment();
+    let rollout = if it.workload()["kind"] == "StatefulSet" { "&rollout" } else { "" };
+    let readiness = format!("/readyz?exclude=disk_space{rollout}");
     for (kind, path, patience_s) in [
         ("startupProbe", "/livez", 600),
         ("livenessProbe", "/livez", 60),
-        ("readinessProbe", "/readyz?exclude=disk_space", 5),
+        ("readinessProbe", readiness.as_str(), 5),
     ] {
         let probe = &it.container()[kind];
         assert_eq!(probe["httpGet"]["path"], path, "{kind}");

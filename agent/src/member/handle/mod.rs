@@ -86,6 +86,8 @@ pub struct Member {
     pub cluster_token: Option<String>,
     /// The platform's view, for [`Self::size`].
     pub platform: channel::Receiver<raft::Platform>,
+    /// Shared with `Lifecycle::blocks_rollout`.
+    pub blocks_rollout: Arc<AtomicBool>,
     /// The client ports stay closed until authentication is enabled, and health checks fail meanwhile.
     pub awaits_authentication: AtomicBool,
     /// Turns true when the member stops: no new requests, streams end.
@@ -162,6 +164,7 @@ impl Member {
             awaits_authentication: AtomicBool::new(false),
             cluster_token: None,
             platform: channel::channel(raft::Platform::default()).1,
+            blocks_rollout: Arc::default(),
             stop: channel::Sender::new(false),
         }
     }

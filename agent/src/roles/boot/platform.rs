@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use anyhow::anyhow;
@@ -19,6 +20,7 @@ use super::{deis, registration};
 use crate::config::{Config, Discovery, InitialMember, Url, WitnessLocation};
 use crate::member::lifecycle::{Lifecycle, State};
 use crate::roles::discovery_token::{Token, TokenError};
+use crate::roles::member::StopPlan;
 
 /// The polling interval before time scaling, and its lower bound.
 const POLL_EVERY: Duration = Duration::from_secs(5);
@@ -164,25 +166,31 @@ impl Platform {
         }
     }
 
-    /// If a scale-in has removed this stopping pod from the StatefulSet, returns how much of its grace period is
-    /// left for leaving. Retries for that whole period while the API server is unreachable, because a scaled-in pod
-    /// that exits as a voter may take the quorum with it.
-    pub async fn time_to_leave(&self) -> Option<Duration> {
-        let workload = self.workload.as_ref()?;
-        let grace = self.learned.lock().grace_period.unwrap_or(GRACE_DEFAULT);
-        let limit = self.timers.scaled(grace.saturating_sub(GRACE_RESERVE)).max(STOP_QUERY_MIN);
-        let deadline = Instant::now() + limit;
+    /// Asks Kubernetes why this pod is being stopped. Retries for the whole grace period while the API server is
+    /// unreachable, because a scaled-in pod that exits as a voter may take the quorum with it.
+    pub async fn plan_stop(&self) -> StopPlan {
+        let Some(workload) = &self.workload else { return StopPlan::Stop };
+        let signaled_at = Instant::now();
+        let deadline_of = |grace: Duration| {
+            let limit = self.timers.scaled(grace.saturating_sub(GRACE_RESERVE));
+            signaled_at + limit.max(STOP_QUERY_MIN)
+        };
+        let deadline = deadline_of(self.learned.lock().grace_period.unwrap_or(GRACE_DEFAULT));
         let Ok(is_scaled_in) = timeout_at(deadline, self.ask_if_scaled_in(workload)).await else {
             tracing::warn!(
                 "the Kubernetes API did not respond within the grace period; stopping without leaving \
                  the cluster"
             );
-            return None;
+            return StopPlan::Stop;
         };
-        if !is_scaled_in {
-            return None;
+        if is_scaled_in {
+            return StopPlan::Leave(deadline.saturating_duration_since(Instant::now()));
         }
-        Some(deadline.saturating_duration_since(Instant::now()))
+        let Ok(Ok(observed)) = timeout_at(deadline, workload.observe()).await else {
+            return StopPlan::Stop;
+        };
+        let Some(grace) = workload.rollout_grace_period(&observed) else { return StopPlan::Stop };
+        StopPlan::StopWhenSpare(deadline_of(grace).saturating_duration_since(Instant::now()))
     }
 
     /// The caller bounds the time.
@@ -213,15 +221,23 @@ impl Platform {
                 deis::write_status(token, &lifecycle, self.timers).await;
             }
         };
-        tokio::join!(self.follow_workload(), self.follow_token(&lifecycle), status);
+        tokio::join!(self.follow_workload(&lifecycle), self.follow_token(&lifecycle), status);
         std::future::pending().await
     }
 
-    async fn follow_workload(&self) {
+    async fn follow_workload(&self, lifecycle: &Lifecycle) {
         let Some(workload) = &self.workload else { return };
         let mut was_away = false;
         loop {
-            let error = self.observe(workload).await.err();
+            let observed = self.observe(workload).await;
+            let is_blocking = observed.as_ref().is_ok_and(|it| workload.blocks_rollout(it));
+            if !lifecycle.blocks_rollout().swap(is_blocking, Ordering::Relaxed) && is_blocking {
+                tracing::info!(
+                    "no pod of the former template is ready; passing the readiness probe without a \
+                     leader, so that the rolling update continues"
+                );
+            }
+            let error = observed.err();
             match &error {
                 Some(error) if !was_away => {
                     tracing::warn!(

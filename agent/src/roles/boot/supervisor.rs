@@ -19,7 +19,7 @@ use crate::config::{Config, Discovery};
 use crate::member::lifecycle::Lifecycle;
 use crate::roles::discovery::{self, CompleteCluster};
 use crate::roles::member::joining::{self, Joined};
-use crate::roles::member::{Supervisor, settings};
+use crate::roles::member::{StopPlan, Supervisor, settings};
 
 /// The polling interval before time scaling, and its lower bound.
 const POLL_EVERY: Duration = Duration::from_secs(2);
@@ -278,8 +278,8 @@ impl Supervisor for Boot {
         })
     }
 
-    fn time_to_leave(&self) -> BoxFuture<'_, Option<Duration>> {
-        Box::pin(self.platform.time_to_leave())
+    fn plan_stop(&self) -> BoxFuture<'_, StopPlan> {
+        Box::pin(self.platform.plan_stop())
     }
 }
 

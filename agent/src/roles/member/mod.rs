@@ -16,6 +16,7 @@ mod root_password;
 mod seeds;
 mod serving;
 pub mod settings;
+mod spare_voter;
 mod start;
 mod starting;
 mod startup_page;
@@ -37,7 +38,7 @@ use self::probes::Probes;
 pub use self::restart::{Restart, finding};
 use self::serving::ServeOutcome;
 use self::starting::Starting;
-pub use self::supervisor::Supervisor;
+pub use self::supervisor::{StopPlan, Supervisor};
 use crate::admin;
 use crate::config::{Config, ProxyMode};
 use crate::member::identify::certificates::Certificates;
@@ -205,10 +206,18 @@ async fn serve_and_leave(
             tracing::info!(signal, "stopping");
             systemd::stopping();
             signals.exit_on_next_signal();
-            if let Some(supervisor) = supervisor
-                && let Some(limit) = supervisor.time_to_leave().await
-            {
-                leave_permanently(&running, limit.max(LEAVE_MIN)).await;
+            let plan = match supervisor {
+                Some(supervisor) => supervisor.plan_stop().await,
+                None => StopPlan::Stop,
+            };
+            match plan {
+                StopPlan::Stop => {}
+                StopPlan::StopWhenSpare(limit) => tokio::select! {
+                    () = spare_voter::wait(running.member(), limit) => {}
+                    // A restart within the process would ignore the signal.
+                    reason = running.fatal() => bail!("fatal error while stopping: {reason}"),
+                },
+                StopPlan::Leave(limit) => leave_permanently(&running, limit.max(LEAVE_MIN)).await,
             }
             running.stop().await;
             tracing::info!("stopped");

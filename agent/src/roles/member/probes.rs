@@ -13,10 +13,11 @@ use tokio::task::JoinSet;
 
 use super::listeners::Sockets;
 use crate::config::Config;
-use crate::member::lifecycle::Lifecycle;
+use crate::member::lifecycle::{Lifecycle, State};
 use crate::roles::bind;
 use crate::routes::http::public_text::public_text;
-use crate::routes::http::{metrics, reply, status};
+use crate::routes::http::query::Query;
+use crate::routes::http::{metrics, probes, reply, status};
 use transport::listener::{Acceptor, Listener, Port, Service};
 use transport::rpc::caller::Connection;
 use transport::rpc::response_body::Answer;
@@ -106,6 +107,13 @@ impl Service for StartupProbeService {
             return metrics::waiting_page(&self.0);
         }
         let stage = self.0.stage();
+        let query = Query::new(request.uri().query());
+        // A template with which this member refuses to start must not reach the other pods.
+        if matches!(stage.state, State::Joining | State::Starting)
+            && let Some(response) = probes::release_rollout(self.0.blocks_rollout(), &query)
+        {
+            return response;
+        }
         let line = format!("{}: {}", stage.state.as_str(), public_text(&stage.reason));
         reply::error(StatusCode::SERVICE_UNAVAILABLE, line.trim_end_matches(": "))
     }

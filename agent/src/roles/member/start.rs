@@ -145,6 +145,7 @@ pub async fn start(
     }
     member.recorder = recorder;
     member.platform = platform;
+    member.blocks_rollout = lifecycle.blocks_rollout().clone();
     member.cluster_token.clone_from(&config.boot.token);
     member.awaits_authentication = config.auth.root_password.is_some().into();
     let member = Arc::new(member);
@@ -330,6 +331,10 @@ impl Running {
     /// The client listen addresses, with the actual port where port 0 was configured.
     pub fn addresses(&self) -> &[SocketAddr] {
         &self.addresses
+    }
+
+    pub(super) fn member(&self) -> &Member {
+        &self.member
     }
 
     /// A handle that outlives [`Self::stop`].

@@ -24,6 +24,17 @@ pub trait Supervisor: Send + Sync {
         lifecycle: &'a Arc<Lifecycle>,
     ) -> BoxFuture<'a, anyhow::Result<Joined>>;
 
-    /// If the process, which is being stopped, will not be started again: how long it may take to leave the cluster.
-    fn time_to_leave(&self) -> BoxFuture<'_, Option<Duration>>;
+    /// What the member has to do after a stop signal.
+    fn plan_stop(&self) -> BoxFuture<'_, StopPlan>;
+}
+
+/// What a member does between a stop signal and its shutdown.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum StopPlan {
+    /// Nothing.
+    Stop,
+    /// A rolling update replaces the member, which keeps serving for up to this time while the quorum depends on it.
+    StopWhenSpare(Duration),
+    /// The member will not be started again, and has this time to leave the cluster.
+    Leave(Duration),
 }

@@ -144,25 +144,6 @@ StatefulSet {{ .metadata.name }} has an unfinished takeover; run `quoratectl tak
 StatefulSet {{ .metadata.name }} runs etcd; put `quoratectl takeover -n {{ .metadata.namespace }} {{ .metadata.name }} --` before this command, as docs/guide/migrate-bitnami.md describes
 {{- else if and (gt (int .spec.replicas) 1) (ne (hasPrefix "https:" $env.ETCD_LISTEN_PEER_URLS) $.Values.auth.peer.secureTransport) }}
 auth.peer.secureTransport: a restarted member could not reach the others; keep this value, or restore a snapshot into a new release
-{{- else }}
-{{ include "quorate.checkSpareVoter" (list $ .) }}
 {{- end }}
-{{- end }}
-{{- end -}}
-
-{{/*
-Takes (list $ STATEFULSET). A rolling update ignores the disruption budget, and stops the highest pod without looking at the lower
-ones. An upgrade that corrects an unfinished rollout or changes the size may be the repair, so it is not refused.
-*/}}
-{{- define "quorate.checkSpareVoter" -}}
-{{- $values := (first .).Values }}
-{{- $running := last . }}
-{{- $replicas := int $running.spec.replicas }}
-{{- $ready := dig "status" "readyReplicas" 0 $running | int }}
-{{- $isRollingOut := ne (dig "status" "currentRevision" "" $running) (dig "status" "updateRevision" "" $running) }}
-{{- $isResized := ne (int $values.replicaCount) $replicas }}
-{{- $hasNoSpare := and (lt $ready $replicas) (eq $ready (div $replicas 2 | add1 | int)) }}
-{{- if and $hasNoSpare (eq $values.updateStrategy.type "RollingUpdate") (not $isRollingOut) (not $isResized) }}
-updateStrategy: only {{ $ready }} of {{ $replicas }} pods are ready, so a rolling update could lose the quorum; repair the others first (see quoratectl status), or set updateStrategy.type=OnDelete and delete the pods that are not ready first
 {{- end }}
 {{- end -}}

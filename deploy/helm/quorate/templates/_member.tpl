@@ -183,7 +183,7 @@ nodeAffinity:
 {{- end -}}
 
 {{- define "quorate.probes" -}}
-{{- range $kind, $path := dict "startup" "/livez" "liveness" "/livez" "readiness" "/readyz?exclude=disk_space" }}
+{{- range $kind, $path := dict "startup" "/livez" "liveness" "/livez" "readiness" "/readyz?exclude=disk_space&rollout" }}
 {{- $probe := get $.Values (print $kind "Probe") }}
 {{- $custom := get $.Values (print "custom" (title $kind) "Probe") }}
 {{- if $custom }}

@@ -21,7 +21,9 @@ spec:
   serviceName: {{ $name }}-headless
   podManagementPolicy: Parallel
   # DNS caches must have the first replaced pod's new address before the last pod stops.
-  minReadySeconds: 20
+  {{- /* If the members are all down, they have no clients, and the delay would only prolong the outage. */}}
+  {{- $isDown := and (gt (dig "status" "replicas" 0 $running | int) 1) (not (dig "status" "readyReplicas" 0 $running)) }}
+  minReadySeconds: {{ $isDown | ternary 0 20 }}
   updateStrategy: {{- toYaml .Values.updateStrategy | nindent 4 }}
   {{- if .Values.persistentVolumeClaimRetentionPolicy.enabled }}
   persistentVolumeClaimRetentionPolicy: {{- pick .Values.persistentVolumeClaimRetentionPolicy "whenDeleted" "whenScaled" | toYaml | nindent 4 }}

@@ -53,7 +53,7 @@ fn register_other_suites(list: &mut List) {
     list.covered_by(61, charm, "upgrade_good_release_rolls_and_data_are_intact");
     list.note(61, "Both releases are this build.");
     list.covered_by(62, charm, "upgrade_waits_while_a_member_is_down");
-    list.note(62, "With the charm only: members cannot hold up the rollout of a StatefulSet.");
+    list.note(62, "In a StatefulSet, a member waits only within its grace period.");
     list.covered_by(63, charm, "upgrade_release_that_crashes_is_tried_by_one_unit");
     let downgrade = "ours::a_downgrade_lowers_the_cluster_version_and_back";
     list.covered_by(64, "operations", downgrade);

@@ -48,6 +48,7 @@ pub fn register(list: &mut List) {
     list.covered_by(30, "charm_operator", "storage_that_was_not_reattached_is_requested");
     list.note(36, "Failed writes are not counted; the longest gap is measured.");
     list.note(48, "The replacement is given seeds.");
+    cases!(list.run(62), stateful_set::a_rolling_update_waits_for_a_spare_voter);
     cases!(list.run(71), stateful_set::pods_find_each_other_before_dns_does);
     cases!(list.run(72), deis::deis_pods_replace_one_another);
     cases!(list.run_unless(72, extended()), deis::deis_recovers_from_one_pod_and_from_none);

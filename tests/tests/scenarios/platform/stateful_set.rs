@@ -29,7 +29,9 @@ impl Set {
             let pod = kubelet.pod(&format!("{SET}-{ordinal}"), Spec::member());
             pod.set_env("ETCD_KUBERNETES_STATEFULSET", SET);
             pod.set_env("ETCD_WITNESS", format!("kubernetes:{WITNESS}"));
-            api.admit(&pod, labels.clone());
+            let mut labels = labels.clone();
+            labels["controller-revision-hash"] = "first".into();
+            api.admit(&pod, labels);
             pod
         };
         Self { kubelet: kubelet.clone(), pods: (0..5).map(pod).collect(), api }
@@ -128,6 +130,35 @@ pub async fn a_dead_pod_is_removed_first(kubelet: Kubelet) {
     let ids = set.scale(3).await;
     set.pods[2].delete();
     assert_eq!(set.scale(1).await, ids[..1]);
+}
+
+pub async fn a_rolling_update_waits_for_a_spare_voter(kubelet: Kubelet) {
+    const WAITING: &str = "the quorum depends on this member";
+    let set = Set::new(&kubelet, 3, "Parallel").await;
+    let (ids, pods) = (set.scale(3).await, &set.pods[..3]);
+    let mut updated = set.api.get("StatefulSet", SET);
+    updated["status"] = json!({"updateRevision": "second"});
+    set.api.apply(updated);
+
+    set.change_spec("updateStrategy", json!({"type": "OnDelete"}));
+    pods[0].delete();
+    assert_eq!(pods[2].stop().await, 0);
+    assert!(!pods[2].log().contains(WAITING));
+    pods[2].delete();
+    set.scale(3).await;
+
+    set.change_spec("updateStrategy", json!({"type": "RollingUpdate"}));
+    pods[0].delete();
+    let repair = async {
+        pods[2].logs(WAITING).await;
+        kubelet.writes(&pods[1..2]).await;
+        assert!(pods[2].is_running());
+        pods[0].start();
+    };
+    assert_eq!(tokio::join!(pods[2].stop(), repair).0, 0);
+    assert!(!pods[2].log().contains("the grace period is over"));
+    pods[2].delete();
+    assert_eq!(set.scale(3).await, ids);
 }
 
 pub async fn zero_replicas_remove_nobody(kubelet: Kubelet) {

@@ -136,6 +136,14 @@ impl SurveyedMember {
         self.report.as_ref()?.version()
     }
 
+    /// What the member contributes to the quorum, if it votes.
+    pub fn state(&self) -> VoterState {
+        if self.is_alive == Some(false) {
+            return VoterState::Absent;
+        }
+        VoterState::with(&self.impairments)
+    }
+
     fn new(
         member: &Member,
         info: MemberInfo,
@@ -166,10 +174,7 @@ impl SurveyedMember {
     }
 
     fn as_voter(&self) -> VoterView {
-        let is_absent = self.is_alive == Some(false);
-        let state =
-            if is_absent { VoterState::Absent } else { VoterState::with(&self.impairments) };
-        VoterView { state, has_leader: self.has_leader }
+        VoterView { state: self.state(), has_leader: self.has_leader }
     }
 
     fn add_to(&self, facts: &mut Facts<NamedMember>, named: NamedMember, is_own: bool) {

@@ -3,6 +3,7 @@
 mod api;
 mod error;
 mod pods;
+mod rollout;
 mod stateful_set;
 mod workload;
 

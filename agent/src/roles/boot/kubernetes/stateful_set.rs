@@ -5,16 +5,27 @@ use std::time::Duration;
 
 use serde::Deserialize;
 
-use super::pods::Metadata;
+use super::pods::{Metadata, Pod};
 
 /// A larger replica count is treated as a typo, not as a desired size.
 const REPLICAS_MAX: u64 = 99;
+
+/// The label that names the revision of the template from which a pod was created.
+const REVISION_LABEL: &str = "controller-revision-hash";
 
 /// A StatefulSet.
 #[derive(Debug, Deserialize)]
 pub struct StatefulSet {
     metadata: Metadata,
     spec: Spec,
+    #[serde(default)]
+    status: Status,
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct Status {
+    update_revision: Option<String>,
 }
 
 #[derive(Debug, Default, Deserialize)]
@@ -26,6 +37,20 @@ struct Spec {
     pod_management_policy: String,
     service_name: String,
     template: Template,
+    update_strategy: UpdateStrategy,
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct UpdateStrategy {
+    r#type: String,
+    rolling_update: RollingUpdate,
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+struct RollingUpdate {
+    partition: usize,
 }
 
 #[derive(Debug, Default, Deserialize)]
@@ -67,6 +92,20 @@ impl StatefulSet {
     /// Whether pods are made without waiting for the one before to be ready.
     pub fn starts_in_parallel(&self) -> bool {
         self.spec.pod_management_policy == "Parallel"
+    }
+
+    /// Whether `pod` was created from another template than the current one.
+    pub fn is_outdated(&self, pod: &Pod) -> bool {
+        let revisions = (pod.metadata.labels.get(REVISION_LABEL), &self.status.update_revision);
+        matches!(revisions, (Some(revision), Some(current)) if revision != current)
+    }
+
+    /// Whether Kubernetes replaces the pod of this name when the template changes.
+    pub fn updates_automatically(&self, pod: &str) -> bool {
+        let strategy = &self.spec.update_strategy;
+        let names = self.desired_names().unwrap_or_default();
+        let mut unheld = names.iter().skip(strategy.rolling_update.partition);
+        strategy.r#type == "RollingUpdate" && unheld.any(|name| name == pod)
     }
 
     /// Whether `host` is the DNS name that the set's headless Service gives to `pod`, and so stands for the pod's IP

@@ -7,6 +7,7 @@ use std::time::Duration;
 use super::api::{Api, Resource};
 use super::error::{ApiError, WorkloadError};
 use super::pods::Pod;
+use super::rollout;
 use super::stateful_set::{StatefulSet, ordinal};
 use crate::config::{InitialMember, Url};
 use crate::roles::boot::environment::as_host;
@@ -95,6 +96,24 @@ impl Workload {
             ready_names: names(|pod| pod.is_ready()),
             addresses: self.addresses(observed),
         }
+    }
+
+    /// If a rolling update is replacing this pod, returns the grace period of its deletion. The StatefulSet may already
+    /// have another one.
+    pub fn rollout_grace_period(&self, observed: &Observed) -> Option<Duration> {
+        let own = observed.pod(&self.own.name)?;
+        if !rollout::will_replace(observed.set.as_ref()?, own) {
+            return None;
+        }
+        own.metadata.deletion_grace_period_seconds.map(Duration::from_secs)
+    }
+
+    /// See [`rollout::is_blocked_by`].
+    pub fn blocks_rollout(&self, observed: &Observed) -> bool {
+        let (Some(set), Some(own)) = (&observed.set, observed.pod(&self.own.name)) else {
+            return false;
+        };
+        rollout::is_blocked_by(set, own, &observed.pods)
     }
 
     /// The pods' IP addresses, by the host names in their peer URLs.

@@ -18,6 +18,9 @@ const SERVED: [[&str; 4]; 3] = [
     ["/apis/apps/v1", "apps", "statefulsets", "StatefulSet"],
 ];
 
+/// Kubernetes sets the field only on a terminating pod, and only a terminating pod reads it. This is 20 s of scaled time.
+const DELETION_GRACE_S: u64 = 1010;
+
 const NOT_FOUND: (u16, &str) = (404, "NotFound");
 const BAD_REQUEST: (u16, &str) = (400, "BadRequest");
 
@@ -137,7 +140,7 @@ impl Objects {
 fn pod_object(pod: &Pod, labels: &Value) -> Value {
     let ready = json!({"type": "Ready", "status": if pod.is_running() { "True" } else { "False" }});
     json!({
-        "metadata": {"name": pod.name(), "labels": labels},
+        "metadata": {"name": pod.name(), "labels": labels, "deletionGracePeriodSeconds": DELETION_GRACE_S},
         "status": {"phase": "Running", "podIP": pod.ip().to_string(), "conditions": [ready]},
     })
 }
