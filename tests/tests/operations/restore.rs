@@ -64,16 +64,29 @@ pub async fn status(ours: Server, reference: Server) {
     let etcd = Cluster::start(&reference, ClusterConfig::of(1)).await;
     put(&etcd.client(), "a", vec![7; BIG_BYTES], 0).await;
     let file = write(&etcd, "status.db", &save(&etcd.client()).await);
+    let (_, their_keys) = super::snapshot::status(&tool_of(&reference), &file).await;
+    assert_eq!(super::snapshot::status(&ours.path, &file).await.1, 1);
+    // Before 3.6, etcd's tool counts the pairs of all buckets.
+    assert!(their_keys == 1 || !reference.at_least(3, 6), "{their_keys}");
     for format in ["simple", "json", "table"] {
         let args = ["snapshot", "status", &file, "-w", format];
         let (here, there) =
             (said(&ours.path, &args).await, said(&tool_of(&reference), &args).await);
+        let there = with_one_key(&there, their_keys);
         // Since 3.6 the storage version follows the other fields.
         for (here, there) in here.lines().zip(there.lines()) {
             assert!(here.starts_with(there.trim_end_matches('}')), "{here}\n{there}");
         }
         assert_eq!(here.lines().count(), there.lines().count());
     }
+}
+
+/// Replaces the key count in an output of `snapshot status`. It follows the revision, which is 2.
+fn with_one_key(output: &str, count: i64) -> String {
+    output
+        .replace(&format!(", 2, {count}, "), ", 2, 1, ")
+        .replace(&format!(r#""totalKey":{count},"#), r#""totalKey":1,"#)
+        .replace(&format!(" 2 | {count:>10} |"), &format!(" 2 | {:>10} |", 1))
 }
 
 /// The restore arguments for one member of a cluster that is not started yet.

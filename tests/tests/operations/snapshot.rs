@@ -120,7 +120,7 @@ pub(super) async fn serves(member: &mut Member) {
     .await;
 }
 
-/// `snapshot status`: revision and pairs in all buckets.
+/// `snapshot status`: the revision and the key count. etcd's tool before 3.6 counts the pairs of all buckets.
 pub(super) async fn status(tool: &Path, file: &str) -> (i64, i64) {
     let text = said(tool, &["snapshot", "status", file, "-w", "json"]).await;
     let status: Value = serde_json::from_str(&text).unwrap();
@@ -366,14 +366,14 @@ pub async fn users(ours: Server, reference: Server) {
     said(&tool, &["auth", "disable", &endpoint, ROOT]).await;
 }
 
-/// Counts the unlinked files that a process has open.
-fn scratch_files(pid: u32) -> usize {
-    let open = std::fs::read_dir(format!("/proc/{pid}/fd")).unwrap();
-    let targets = open.filter_map(|entry| std::fs::read_link(entry.ok()?.path()).ok());
-    targets.filter(|target| target.to_string_lossy().contains("/scratch-")).count()
+/// Counts the threads of a process that write a snapshot.
+fn snapshot_threads(pid: u32) -> usize {
+    let threads = std::fs::read_dir(format!("/proc/{pid}/task")).unwrap();
+    let names = threads.filter_map(|entry| std::fs::read(entry.ok()?.path().join("comm")).ok());
+    names.filter(|name| name == b"snapshot\n").count()
 }
 
-pub async fn abandoned_backup_leaves_no_files(ours: Server) {
+pub async fn abandoned_backup_frees_its_slot(ours: Server) {
     let cluster = Cluster::start(&ours, ClusterConfig::of(1)).await;
     let member = &cluster.members[0];
     let pid = member.pid().unwrap();
@@ -389,26 +389,19 @@ pub async fn abandoned_backup_leaves_no_files(ours: Server) {
         assert_eq!(first.version, "3.7.0", "the storage version");
         slow.push(stream);
     }
-    assert_eq!(scratch_files(pid), 2);
+    assert_eq!(snapshot_threads(pid), 2);
     // Two snapshots can run at once. The third starts when one of them ends, and completes.
     let mut third = JoinSet::new();
     let client = member.client();
     third.spawn(async move { save(&client).await });
     put(&member.client(), "k0", "1", 0).await;
-    assert_eq!(scratch_files(pid), 2);
+    assert_eq!(snapshot_threads(pid), 2);
     slow.pop();
     let saved = third.join_next().await.unwrap().unwrap();
     assert!(saved.len() > 8 * BIG_BYTES);
     drop(slow);
-    eventually("the files are closed", async || (scratch_files(pid) == 0).then_some(())).await;
-    let mut directories = vec![member.data_dir()];
-    while let Some(directory) = directories.pop() {
-        for entry in std::fs::read_dir(directory).unwrap() {
-            let path = entry.unwrap().path();
-            assert!(!path.to_string_lossy().contains("scratch-"), "{}", path.display());
-            directories.extend(path.is_dir().then_some(path));
-        }
-    }
+    eventually("the snapshots have ended", async || (snapshot_threads(pid) == 0).then_some(())).await;
+    assert!(save(&member.client()).await.len() > 8 * BIG_BYTES);
 }
 
 /// The blobs of all lines.

@@ -1,8 +1,10 @@
 //! A backup summary, as reported by `etcdutl snapshot status`.
 
+use std::collections::HashSet;
 use std::path::Path;
 
 use serde::Serialize;
+use store::RecordView;
 
 use crate::format::read::{BackupFile, ReadError};
 use crate::format::records::parse_revision;
@@ -17,7 +19,7 @@ pub struct Status {
     pub hash: u32,
     /// The newest main revision that has a row.
     pub revision: i64,
-    /// Pairs in all buckets.
+    /// Keys that exist at `revision`, as etcdutl counts since 3.6.
     #[serde(rename = "totalKey")]
     pub total_key: u64,
     /// Size of the database, bytes.
@@ -44,6 +46,7 @@ impl Status {
             total_size: reader.database_bytes(),
             version: file.storage_version()?.unwrap_or_default(),
         };
+        let mut live_keys = HashSet::new();
         for name in reader.names() {
             let name = name?;
             status.add(&name);
@@ -51,18 +54,41 @@ impl Status {
                 let (key, value) = pair?;
                 status.add(&key);
                 status.add(&value);
-                status.total_key += 1;
-                if name == KEYS
-                    && let Some((revision, _)) = parse_revision(&key)
-                {
-                    status.revision = revision.main;
+                if name == KEYS {
+                    status.revision = replay_row(path, &key, &value, &mut live_keys)?;
                 }
             }
         }
+        status.total_key = live_keys.len() as u64;
         Ok(status)
     }
 
     fn add(&mut self, bytes: &[u8]) {
         self.hash = crc32c::crc32c_append(self.hash, bytes);
     }
+}
+
+/// Applies a row of the bucket `key` to `live_keys`, and returns the row's main revision.
+fn replay_row(
+    path: &Path,
+    name: &[u8],
+    value: &[u8],
+    live_keys: &mut HashSet<Box<[u8]>>,
+) -> Result<i64, ReadError> {
+    let damaged = || {
+        let what = format!("row {} in bucket \"key\" cannot be decoded", name.escape_ascii());
+        ReadError::content(path, what)
+    };
+    let (revision, is_deletion) = parse_revision(name).ok_or_else(damaged)?;
+    // `snapshot restore --bump-revision` leaves a row without a key.
+    if value.is_empty() {
+        return Ok(revision.main);
+    }
+    let key = RecordView::parse(value).map_err(|_| damaged())?.key;
+    if is_deletion {
+        live_keys.remove(key);
+    } else if !live_keys.contains(key) {
+        live_keys.insert(key.into());
+    }
+    Ok(revision.main)
 }

@@ -71,6 +71,26 @@ fn checksum_is_verified_unless_skipped() {
 }
 
 #[test]
+fn snapshot_status_counts_only_live_keys() {
+    let place = tempfile::tempdir().expect("a directory");
+    let key = |main| records::revision(Revision::new(main, 0));
+    let tombstone = |main| [&key(main)[..], b"t"].concat();
+    let rows: Pairs<'_> = &[
+        (&key(2), &put(b"rewritten", 2)),
+        (&key(3), &put(b"rewritten", 3)),
+        (&key(4), &put(b"a", 4)),
+        (&tombstone(5), b"\n\x01a"),
+        (&key(6), &put(b"b", 6)),
+        (&tombstone(7), b"\n\x01b"),
+        (&key(8), &put(b"b", 8)),
+        (&key(99), b""),
+    ];
+    let path = file(&place, &[("key", rows), ("meta", &[(b"other", b"pair")])], true);
+    let status = crate::Status::of(&path).expect("a backup");
+    assert_eq!((status.total_key, status.revision), (2, 99));
+}
+
+#[test]
 fn rows_are_converted_to_the_store_format() {
     let place = tempfile::tempdir().expect("a directory");
     let key = |main, sub| records::revision(Revision::new(main, sub));
