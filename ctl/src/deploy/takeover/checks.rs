@@ -1,9 +1,10 @@
 //! The conditions under which a takeover is refused before it removes a member.
 
-use serde_json::{Value, json};
-
+use super::objects::named;
+use super::objects::pod::PodSpec;
+use super::objects::stateful_set::{ROLLING_UPDATE, StatefulSet};
 use super::record::Server;
-use super::template::{self, VOLUME, container, items, named, text, variable};
+use super::template::{self, VOLUME, container, variable};
 use super::workload::{Workload, require};
 use crate::model::failure::Failure;
 
@@ -38,46 +39,45 @@ pub fn apply_command(words: &[String]) -> Result<(), Failure> {
 }
 
 /// A hold recreates deleted pods from the current revision, so all pods must have that revision.
-pub fn is_settled(set: &Value) -> Result<(), Failure> {
-    let (name, status) = (text(&set["metadata"]["name"]), &set["status"]);
+pub fn is_settled(set: &StatefulSet) -> Result<(), Failure> {
+    let (name, status) = (&set.metadata.name, &set.status);
     require(
-        set["spec"]["updateStrategy"]["type"] == "RollingUpdate",
+        set.spec.update_strategy.kind == ROLLING_UPDATE,
         format!("{name} has the update strategy OnDelete; set updateStrategy.type=RollingUpdate"),
     )?;
     require(
-        status["readyReplicas"] == template::replicas(set)
-            && status["currentRevision"] == status["updateRevision"],
+        status.ready_replicas == Some(set.replicas())
+            && status.current_revision == status.update_revision,
         format!(
             "{name} has pods that are not ready or not up to date; finish or revert its rollout first"
         ),
     )
 }
 
-pub async fn can_convert(workload: &Workload, set: &Value) -> Result<(), Failure> {
-    let (name, spec) = (&workload.name, template::pod_spec(set));
-    let claims = items(&set["spec"]["volumeClaimTemplates"]);
+pub async fn can_convert(workload: &Workload, set: &StatefulSet) -> Result<(), Failure> {
+    let (name, spec) = (&workload.name, set.pod_spec());
     require(
-        claims.iter().any(|it| it["metadata"]["name"] == "data")
-            && variable(spec, "ETCD_DATA_DIR")["value"] == format!("{VOLUME}/data")
-            && set["spec"]["podManagementPolicy"] == "Parallel",
+        set.spec.volume_claim_templates.iter().any(|claim| claim.metadata.name == "data")
+            && variable(spec, "ETCD_DATA_DIR") == Some(format!("{VOLUME}/data").as_str())
+            && set.spec.pod_management_policy == "Parallel",
         format!(
             "{name} does not keep {VOLUME}/data on claims, or does not start its pods in parallel; \
              install a new release with startFromSnapshot instead"
         ),
     )?;
     require(
-        set["spec"]["persistentVolumeClaimRetentionPolicy"]["whenScaled"] != "Delete",
+        set.spec.persistent_volume_claim_retention_policy.when_scaled != "Delete",
         format!(
             "{name} would lose claims when it shrinks; set persistentVolumeClaimRetentionPolicy.whenScaled=Retain"
         ),
     )?;
-    let (members, pods) = (workload.peers().await?.len() as u64 + 1, template::replicas(set));
+    let (members, pods) = (workload.peers().await?.len() as u64 + 1, set.replicas());
     require(
         members == pods,
         format!("{name} has {pods} pods but {members} members; correct that with etcdctl member"),
     )?;
     require(
-        pods == 1 || variable(spec, "ETCD_DISASTER_RECOVERY")["value"] != "yes",
+        pods == 1 || variable(spec, "ETCD_DISASTER_RECOVERY") != Some("yes"),
         format!(
             "a pod that restarts while the cluster shrinks would replace its data with an old snapshot; \
              first run kubectl set env statefulset/{name} ETCD_DISASTER_RECOVERY=no"
@@ -105,9 +105,9 @@ fn disk_space(name: &str, report: &str) -> Result<(), Failure> {
 }
 
 /// Forgotten values must neither open the store nor lock out its clients.
-pub fn same_access(old: &Value, new: &Value) -> Result<(), Failure> {
+pub fn same_access(old: &PodSpec, new: &PodSpec) -> Result<(), Failure> {
     // Those variables may filter certificates. Quorate's list also has the backup store's Secret, which etcd lacks.
-    let [before, after] = [old, new].map(|spec| items(&container(spec)["envFrom"]));
+    let [before, after] = [old, new].map(|spec| &container(spec).env_from);
     require(
         template::server(old) == Server::Quorate || before.iter().all(|it| after.contains(it)),
         "extraEnvVarsCM or extraEnvVarsSecret would change; keep them until the takeover is complete",
@@ -119,28 +119,40 @@ pub fn same_access(old: &Value, new: &Value) -> Result<(), Failure> {
 }
 
 /// The chart's values that decide who can connect, as far as a pod's spec shows them.
-fn access(spec: &Value) -> Vec<(&'static str, Value)> {
-    let has = |name| !variable(spec, name).is_null();
-    let is_tls = |name| text(&variable(spec, name)["value"]).starts_with("https:");
-    let secret = |directory| {
-        let mut mounts = items(&container(spec)["volumeMounts"]).iter();
-        let mount = mounts.find(|it| text(&it["mountPath"]).contains(directory));
-        json!(mount.map(|it| &named(&spec["volumes"], text(&it["name"]))["secret"]["secretName"]))
-    };
-    let values = [
-        ("auth.rbac.create", json!(has("ETCD_ROOT_PASSWORD") || has("ETCD_ROOT_PASSWORD_FILE"))),
-        ("auth.client.secureTransport", json!(is_tls("ETCD_LISTEN_CLIENT_URLS"))),
-        ("auth.client.enableAuthentication", json!(has("ETCD_TRUSTED_CA_FILE"))),
-        ("auth.client.existingSecret", secret("/certs/client")),
-        ("auth.peer.secureTransport", json!(is_tls("ETCD_LISTEN_PEER_URLS"))),
-        ("auth.peer.existingSecret", secret("/certs/peer")),
+fn access(spec: &PodSpec) -> Vec<(&'static str, String)> {
+    let has = |name| variable(spec, name).is_some();
+    let is_tls = |name| variable(spec, name).is_some_and(|urls| urls.starts_with("https:"));
+    let switches = [
+        ("auth.rbac.create", has("ETCD_ROOT_PASSWORD") || has("ETCD_ROOT_PASSWORD_FILE")),
+        ("auth.client.secureTransport", is_tls("ETCD_LISTEN_CLIENT_URLS")),
+        ("auth.client.enableAuthentication", has("ETCD_TRUSTED_CA_FILE")),
+        ("auth.peer.secureTransport", is_tls("ETCD_LISTEN_PEER_URLS")),
     ];
-    values.into_iter().chain(CERTIFICATE_FILTERS.map(|name| (name, json!(has(name))))).collect()
+    let secrets = [
+        ("auth.client.existingSecret", mounted_secret(spec, "/certs/client")),
+        ("auth.peer.existingSecret", mounted_secret(spec, "/certs/peer")),
+    ];
+    let switches = switches.into_iter().chain(CERTIFICATE_FILTERS.map(|name| (name, has(name))));
+    let secrets = secrets.map(|(value, name)| (value, name.unwrap_or("no Secret").to_owned()));
+    switches.map(|(value, is_on)| (value, is_on.to_string())).chain(secrets).collect()
+}
+
+fn mounted_secret<'a>(spec: &'a PodSpec, directory: &str) -> Option<&'a str> {
+    let mut mounts = container(spec).volume_mounts.iter();
+    let mount = mounts.find(|mount| mount.mount_path.contains(directory))?;
+    named(&spec.volumes, &mount.name)?.secret_name()
 }
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
+    use crate::deploy::takeover::objects::from_json;
+
+    fn with(variable: &str) -> PodSpec {
+        from_json(json!({"containers": [{"name": "etcd", "env": [{"name": variable}]}]}))
+    }
 
     #[test]
     fn flags_that_defeat_the_hold_are_refused() {
@@ -157,13 +169,12 @@ mod tests {
 
     #[test]
     fn forgotten_security_value_is_named() {
-        let with = |name| json!({"containers": [{"name": "etcd", "env": [{"name": name}]}]});
         assert!(same_access(&with("ETCD_ROOT_PASSWORD"), &with("ETCD_ROOT_PASSWORD_FILE")).is_ok());
         let error = same_access(&with("ETCD_TRUSTED_CA_FILE"), &with("A")).unwrap_err().to_string();
         assert!(error.starts_with("auth.client.enableAuthentication would change from true"));
         assert!(same_access(&with("ETCD_PEER_CRL_FILE"), &with("A")).is_err());
-        let from =
-            json!({"containers": [{"name": "etcd", "envFrom": [{"secretRef": {"name": "a"}}]}]});
+        let member = json!({"name": "etcd", "envFrom": [{"secretRef": {"name": "a"}}]});
+        let from: PodSpec = from_json(json!({"containers": [member]}));
         assert!(same_access(&from, &from).is_ok() && same_access(&from, &with("A")).is_err());
     }
 }

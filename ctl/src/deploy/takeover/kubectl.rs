@@ -3,12 +3,14 @@
 use std::process::Stdio;
 use std::time::Duration;
 
+use serde::Serialize;
+use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use tokio::io::AsyncWriteExt;
 use tokio::process::{Child, Command};
 
 use super::kubectl_error::KubectlError;
-use super::template::items;
+use super::objects::{ManagedFields, Object};
 use crate::model::failure::Failure;
 
 const CALL_TIMEOUT: Duration = Duration::from_secs(60);
@@ -27,49 +29,45 @@ impl Kubectl {
         Self { flags: flags.filter_map(|(flag, it)| Some(format!("--{flag}={}", it?))).collect() }
     }
 
-    /// Returns null if the object does not exist.
-    pub async fn get(&self, kind: &str, name: &str) -> Result<Value, Failure> {
-        let words = ["get", kind, name, "-o=json", "--ignore-not-found", "--show-managed-fields"];
-        parse(&self.run(&words).await?)
+    /// Returns `None` if the object does not exist.
+    pub async fn get<T: Object>(&self, name: &str) -> Result<Option<T>, Failure> {
+        let kind = T::KIND.to_lowercase();
+        let words = ["get", &kind, name, "-o=json", "--ignore-not-found", "--show-managed-fields"];
+        let output = self.run(&words).await?;
+        if output.trim().is_empty() { Ok(None) } else { parse(&output).map(Some) }
     }
 
     /// Returns the object as Kubernetes has completed it.
-    pub async fn create(&self, object: &Value) -> Result<Value, Failure> {
+    pub async fn create<T: Object>(&self, object: &T) -> Result<T, Failure> {
         let child = self.spawn(&["create", "-f=-", "--validate=false", "-o=json"])?;
-        parse(&finish(child, &object.to_string()).await?)
+        parse(&finish(child, &manifest(object)).await?)
     }
 
     /// Changes an object, if it exists. Then gives up the ownership of the changed fields, with which the next
     /// server-side apply, as of Helm 4, would conflict.
-    pub async fn change(
+    pub async fn change<T: Object>(
         &self,
-        kind: &str,
         name: &str,
-        change: impl Fn(&mut Value),
+        change: impl Fn(&mut T),
     ) -> Result<(), Failure> {
-        let changed = self.patch(kind, name, self.get(kind, name).await?, change).await?;
-        self.patch(kind, name, changed, disown).await.map(drop)
+        let changed = self.patch(name, self.get::<T>(name).await?, change).await?;
+        self.patch(name, changed, disown::<T>).await.map(drop)
     }
 
-    /// Returns the changed object. `old` is read again if it is outdated.
-    async fn patch(
+    /// Returns the changed object. `found` is read again if it is outdated.
+    async fn patch<T: Object>(
         &self,
-        kind: &str,
         name: &str,
-        mut old: Value,
-        change: impl Fn(&mut Value),
-    ) -> Result<Value, Failure> {
+        mut found: Option<T>,
+        change: impl Fn(&mut T),
+    ) -> Result<Option<T>, Failure> {
+        let kind = T::KIND.to_lowercase();
         for _ in 0..CONFLICTS_MAX {
-            let mut new = old.clone();
-            change(&mut new);
-            if old.is_null() || new == old {
-                return Ok(old);
-            }
-            let mut body = merge_patch(&old, &new);
-            body["metadata"]["resourceVersion"] = old["metadata"]["resourceVersion"].clone();
-            match finish(self.spawn_patch(kind, name)?, &body.to_string()).await {
-                Err(KubectlError::Conflict { .. }) => old = self.get(kind, name).await?,
-                outcome => return parse(&outcome?),
+            let Some(old) = found else { return Ok(None) };
+            let Some(body) = conditional_patch(&old, &change) else { return Ok(Some(old)) };
+            match finish(self.spawn_patch(&kind, name)?, &body.to_string()).await {
+                Err(KubectlError::Conflict { .. }) => found = self.get(name).await?,
+                outcome => return parse(&outcome?).map(Some),
             }
         }
         Err(Failure::Other(format!("{kind} {name} keeps changing; pause automatic syncs")))
@@ -115,20 +113,43 @@ pub async fn finish(mut child: Child, input: &str) -> Result<String, KubectlErro
     Err(KubectlError::from_stderr(&String::from_utf8_lossy(&output.stderr)))
 }
 
-/// Empty output is null.
-pub fn parse(output: &str) -> Result<Value, Failure> {
-    if output.trim().is_empty() {
-        return Ok(Value::Null);
-    }
+pub fn parse<T: DeserializeOwned>(output: &str) -> Result<T, Failure> {
     serde_json::from_str(output)
         .map_err(|error| Failure::Other(format!("kubectl printed invalid JSON: {error}")))
 }
 
-fn disown(object: &mut Value) {
-    let managers = &mut object["metadata"]["managedFields"];
-    let others = Vec::from_iter(items(managers).iter().filter(|it| it["manager"] != FIELD_MANAGER));
+/// The input of `kubectl -f` for a new object of the core API group.
+pub fn manifest<T: Object>(object: &T) -> String {
+    #[derive(Serialize)]
+    #[serde(rename_all = "camelCase")]
+    struct Manifest<'a, T> {
+        api_version: &'static str,
+        kind: &'static str,
+        #[serde(flatten)]
+        object: &'a T,
+    }
+    json!(Manifest { api_version: "v1", kind: T::KIND, object }).to_string()
+}
+
+fn disown<T: Object>(object: &mut T) {
+    let managers = &mut object.metadata_mut().managed_fields;
+    managers.retain(|fields| fields.manager != FIELD_MANAGER);
     // Kubernetes takes an empty list for "unchanged".
-    *managers = if others.is_empty() { json!([{}]) } else { json!(others) };
+    if managers.is_empty() {
+        managers.push(ManagedFields::default());
+    }
+}
+
+/// The patch that applies `change` only to this version of the object; `None` if nothing changes.
+fn conditional_patch<T: Object>(old: &T, change: impl Fn(&mut T)) -> Option<Value> {
+    let (mut base, mut new) = (old.clone(), old.clone());
+    change(&mut new);
+    if new == base {
+        return None;
+    }
+    // The version then differs, and so is part of the patch.
+    base.metadata_mut().resource_version.clear();
+    Some(merge_patch(&json!(base), &json!(new)))
 }
 
 /// The JSON merge patch (RFC 7386) from `old` to `new`.
@@ -143,6 +164,18 @@ fn merge_patch(old: &Value, new: &Value) -> Value {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::deploy::takeover::objects::{ConfigMap, from_json};
+
+    #[test]
+    fn patch_names_the_version_that_it_was_made_for() {
+        let metadata = json!({"name": "a", "resourceVersion": "7"});
+        let old: ConfigMap = from_json(json!({"metadata": metadata, "data": {"a": "b"}}));
+        assert_eq!(conditional_patch(&old, |_| {}), None);
+        let expected = json!({"metadata": {"resourceVersion": "7"}, "data": null});
+        assert_eq!(conditional_patch(&old, |map| map.data.clear()), Some(expected));
+        let disowned = json!({"metadata": {"resourceVersion": "7", "managedFields": [{}]}});
+        assert_eq!(conditional_patch(&old, disown), Some(disowned));
+    }
 
     #[test]
     fn patch_has_only_the_changes_and_deletes_with_null() {

@@ -3,15 +3,17 @@
 use std::path::Path;
 
 use bytes::BytesMut;
-use serde_json::Value;
+use serde::Deserialize;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::timeout;
 
 use super::kubectl::{finish, parse};
 use super::kubectl_error::KubectlError;
+use super::objects::named;
+use super::objects::pod::{ContainerStatus, Pod};
 use super::record::Server;
-use super::template::{self, CONTAINER, FALLBACK, items, named, text};
-use super::workload::{Workload, describe, has_failed, require};
+use super::template::{self, CONTAINER, FALLBACK};
+use super::workload::{Workload, has_failed, require};
 use crate::etcdctl::snapshot::PartialFile;
 use crate::model::failure::Failure;
 
@@ -32,6 +34,44 @@ pub struct Peer {
     pub is_learner: bool,
 }
 
+/// A member's status, as `etcdctl endpoint status` prints it. Zeros and empty strings are omitted there.
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub struct MemberStatus {
+    header: ResponseHeader,
+    leader: u64,
+    db_size: u64,
+    pub storage_version: String,
+}
+
+#[derive(Deserialize)]
+struct EndpointStatus {
+    #[serde(rename = "Status")]
+    status: MemberStatus,
+}
+
+#[derive(Default, Deserialize)]
+struct ResponseHeader {
+    member_id: u64,
+}
+
+/// The output of `etcdctl member list`.
+#[derive(Deserialize)]
+struct MemberList {
+    header: ResponseHeader,
+    members: Vec<ListedMember>,
+}
+
+#[derive(Deserialize)]
+struct ListedMember {
+    #[serde(rename = "ID")]
+    id: u64,
+    #[serde(default, rename = "peerURLs")]
+    peer_urls: Vec<String>,
+    #[serde(default, rename = "isLearner")]
+    is_learner: bool,
+}
+
 impl Workload {
     /// Calls a function of `in_pod.sh`.
     pub async fn in_pod(&self, ordinal: u64, words: &[&str]) -> Result<String, Failure> {
@@ -44,20 +84,22 @@ impl Workload {
         })
     }
 
-    async fn check_health(&self, pod: &Value) -> Result<(), Failure> {
-        let (statuses, container) = if template::is_fallback(&pod["spec"]) {
-            ("initContainerStatuses", FALLBACK)
+    async fn check_health(&self, pod: &Pod) -> Result<(), Failure> {
+        let (statuses, container) = if template::is_fallback(&pod.spec) {
+            (&pod.status.init_container_statuses, FALLBACK)
         } else {
-            ("containerStatuses", CONTAINER)
+            (&pod.status.container_statuses, CONTAINER)
         };
-        let status = named(&pod["status"][statuses], container);
-        require(status["state"]["running"].is_object(), describe(pod))?;
-        let words = exec(text(&pod["metadata"]["name"]), container, &["ctl", "endpoint", "health"]);
+        require(
+            named(statuses, container).is_some_and(ContainerStatus::is_running),
+            pod.describe(),
+        )?;
+        let words = exec(&pod.metadata.name, container, &["ctl", "endpoint", "health"]);
         self.kubectl.run(&words).await.map(drop)
     }
 
     /// False only if the pod's member fails several health checks in a row.
-    pub async fn may_serve(&self, pod: &Value) -> bool {
+    pub async fn may_serve(&self, pod: &Pod) -> bool {
         for _ in 0..ATTEMPTS_MAX {
             if self.check_health(pod).await.is_ok() {
                 return true;
@@ -68,18 +110,18 @@ impl Workload {
 
     /// Waits for the member in the pod `name`. Gives up on etcd at its first failure, because Quorate can serve instead.
     pub async fn until_serving(&self, name: &str, server: Server) -> Result<(), Failure> {
-        let is_lost = |pod: &Value| server == Server::Etcd && has_failed(pod);
+        let is_lost = |pod: &Pod| server == Server::Etcd && has_failed(pod);
         let has_settled = async || {
-            let pod = self.kubectl.get("pod", name).await?;
+            let pod = self.existing_pod(name).await?;
             if is_lost(&pod) { Ok(pod) } else { self.check_health(&pod).await.map(|()| pod) }
         };
         let pod = self.until(&format!("{server} to serve"), has_settled).await?;
-        require(!is_lost(&pod), describe(&pod))
+        require(!is_lost(&pod), pod.describe())
     }
 
     /// Sends a snapshot of pod 0 to a container of another pod. It passes through kubectl, which no NetworkPolicy stops.
     pub async fn copy_snapshot(&self, pod: &str, container: &str) -> Result<(), Failure> {
-        let database_bytes = self.status().await?["dbSize"].as_u64().unwrap_or(0);
+        let database_bytes = self.status().await?.db_size;
         let needed_kib = (TRIAL_COPIES * (database_bytes >> 10) + TRIAL_WAL_KIB).to_string();
         let mut receive = exec(pod, container, &["receive_copy", &needed_kib]);
         receive.insert(1, "--stdin");
@@ -110,23 +152,25 @@ impl Workload {
 
     /// The members besides pod 0. Fails if one of them is not a pod of the StatefulSet.
     pub async fn peers(&self) -> Result<Vec<Peer>, Failure> {
-        let list = parse(&self.in_pod(0, &["ctl", "member", "list", "-w=json"]).await?)?;
-        require(list["members"].is_array(), "etcdctl member list printed no members")?;
-        let others = items(&list["members"]).iter();
-        let others = others.filter(|it| it["ID"] != list["header"]["member_id"]);
+        let list: MemberList =
+            parse(&self.in_pod(0, &["ctl", "member", "list", "-w=json"]).await?)?;
+        let others = list.members.iter().filter(|member| member.id != list.header.member_id);
         others.map(|member| peer(&self.name, member)).collect()
     }
 
-    pub async fn status(&self) -> Result<Value, Failure> {
-        let list = parse(&self.in_pod(0, &["ctl", "endpoint", "status", "-w=json"]).await?)?;
-        Ok(list[0]["Status"].clone())
+    /// The status of pod 0.
+    pub async fn status(&self) -> Result<MemberStatus, Failure> {
+        let output = self.in_pod(0, &["ctl", "endpoint", "status", "-w=json"]).await?;
+        let endpoints: Vec<EndpointStatus> = parse(&output)?;
+        let missing = || Failure::Other("etcdctl endpoint status printed no endpoint".to_owned());
+        Ok(endpoints.into_iter().next().ok_or_else(missing)?.status)
     }
 
     /// Transfers leadership to pod 0, so that no removal causes an election.
     pub async fn move_leader(&self) -> Result<(), Failure> {
         let (status, peers) = (self.status().await?, self.peers().await?);
-        if let Some(leader) = peers.iter().find(|it| it.id == hex(&status["leader"])) {
-            let own = hex(&status["header"]["member_id"]);
+        if let Some(leader) = peers.iter().find(|peer| peer.id == hex(status.leader)) {
+            let own = hex(status.header.member_id);
             self.in_pod(leader.ordinal, &["ctl", "move-leader", &own]).await?;
         }
         Ok(())
@@ -136,7 +180,7 @@ impl Workload {
     pub async fn save_snapshot(&self, path: &Path) -> Result<(), Failure> {
         let mut file =
             PartialFile::create(path).map_err(|error| Failure::Other(error.to_string()))?.writer();
-        let bar = backup::progress::bytes(self.status().await?["dbSize"].as_u64().unwrap_or(0));
+        let bar = backup::progress::bytes(self.status().await?.db_size);
         let mut child = self.kubectl.spawn(&exec(&self.pod_name(0), CONTAINER, &["snapshot"]))?;
         let mut stream = child.stdout.take().expect("it is piped");
         loop {
@@ -160,28 +204,31 @@ fn exec<'a>(pod: &'a str, container: &'a str, words: &[&'a str]) -> Vec<&'a str>
 }
 
 /// A member that has not started has no name, so its URL identifies the pod.
-fn peer(set: &str, member: &Value) -> Result<Peer, Failure> {
-    let (id, url) = (hex(&member["ID"]), text(&member["peerURLs"][0]));
+fn peer(set: &str, member: &ListedMember) -> Result<Peer, Failure> {
+    let (id, url) = (hex(member.id), member.peer_urls.first().map_or("", String::as_str));
     let host = url.split_once(&format!("://{set}-")).and_then(|(_, it)| it.split_once('.'));
     match host.and_then(|(ordinal, _)| ordinal.parse().ok()) {
-        Some(ordinal @ 1..) => Ok(Peer { id, ordinal, is_learner: member["isLearner"] == true }),
+        Some(ordinal @ 1..) => Ok(Peer { id, ordinal, is_learner: member.is_learner }),
         _ => Err(Failure::Other(format!(
             "member {id} at {url} is not a pod of {set}; remove it with etcdctl member remove"
         ))),
     }
 }
 
-fn hex(id: &Value) -> String {
-    format!("{:x}", id.as_u64().unwrap_or_default())
+fn hex(id: u64) -> String {
+    format!("{id:x}")
 }
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
+    use crate::deploy::takeover::objects::from_json;
 
     #[test]
     fn member_outside_the_stateful_set_is_refused() {
-        let at = |url| peer("x", &serde_json::json!({"ID": u64::MAX, "peerURLs": [url]}));
+        let at = |url: &str| peer("x", &from_json(json!({"ID": u64::MAX, "peerURLs": [url]})));
         let own = at("https://x-12.x-headless:2380").unwrap();
         assert_eq!((&*own.id, own.ordinal), ("ffffffffffffffff", 12));
         for url in ["http://10.0.0.1:2380", "http://x-y-1.z:2380", "http://x-0.other:2380"] {

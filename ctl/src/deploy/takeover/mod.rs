@@ -6,6 +6,7 @@
 //!
 //! | Modules | Job |
 //! |---|---|
+//! | `objects` | the types of Kubernetes' JSON |
 //! | `record`, `template`, `values`, `pause` | the next step, changes to the pod template, the values file, the estimate. All are pure |
 //! | `kubectl`, `workload`, `members`, `helper_pod`, `routing` | access to Kubernetes, the members, their claims and their Services |
 //! | `checks`, `trial` | refuse |
@@ -18,6 +19,7 @@ mod helper_pod;
 mod kubectl;
 mod kubectl_error;
 mod members;
+mod objects;
 mod pause;
 mod record;
 mod routing;
@@ -125,7 +127,7 @@ impl Takeover {
 /// Returns `None` if the StatefulSet already runs `target`.
 async fn first_record(workload: &Workload, target: Server) -> Result<Option<Record>, Failure> {
     let set = workload.stateful_set().await?;
-    let spec = template::pod_spec(&set);
+    let spec = set.pod_spec();
     let mut record = match Record::read(&set)? {
         Some(record) => record.towards(target),
         None => {
@@ -134,7 +136,7 @@ async fn first_record(workload: &Workload, target: Server) -> Result<Option<Reco
                 return Ok(None);
             }
             checks::can_convert(workload, &set).await?;
-            Record::new(target, template::replicas(&set))
+            Record::new(target, set.replicas())
         }
     };
     if template::server(spec) == Server::Quorate {

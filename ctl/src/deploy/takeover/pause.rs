@@ -1,7 +1,6 @@
 //! Estimates how long clients wait while pod 0 is replaced.
 
-use serde_json::Value;
-
+use super::objects::pod::PodSpec;
 use super::record::Server;
 use super::template::container;
 use crate::model::failure::Failure;
@@ -22,7 +21,7 @@ const MILLICORES_MAX: u64 = 1000;
 pub fn estimate_s(
     target: Server,
     database_bytes: u64,
-    running: &Value,
+    running: &PodSpec,
     apply: &[String],
 ) -> Result<u64, Failure> {
     let (start_s, millicores) = match (target, cpu_limit(running)?) {
@@ -49,8 +48,8 @@ pub fn keeps_defaults(apply: &[String]) -> bool {
 }
 
 /// In millicores. Kubernetes stores a CPU quantity as whole cores or millicores.
-fn cpu_limit(spec: &Value) -> Result<Option<u64>, Failure> {
-    let Some(limit) = container(spec)["resources"]["limits"]["cpu"].as_str() else {
+fn cpu_limit(spec: &PodSpec) -> Result<Option<u64>, Failure> {
+    let Some(limit) = container(spec).limits().remove("cpu") else {
         return Ok(None);
     };
     let millicores = match limit.strip_suffix('m') {
@@ -67,6 +66,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::deploy::takeover::objects::from_json;
 
     #[test]
     fn pause_may_begin_just_before_a_renewal() {
@@ -84,8 +84,9 @@ mod tests {
             (Server::Quorate, None, "", 18),
             (Server::Etcd, None, "", 100),
         ] {
-            let spec =
-                json!({"containers": [{"name": "etcd", "resources": {"limits": {"cpu": limit}}}]});
+            let limits = limit.map_or(json!({}), |cpu| json!({"cpu": cpu}));
+            let member = json!({"name": "etcd", "resources": {"limits": limits}});
+            let spec: PodSpec = from_json(json!({"containers": [member]}));
             let estimate = estimate_s(target, 1_000_000_000, &spec, &[flag.to_owned()]);
             assert_eq!(estimate.unwrap(), expected_s, "{target} {limit:?} {flag}");
         }

@@ -3,9 +3,10 @@
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
+use serde_json::json;
 
-use super::template::{Image, remove};
+use super::objects::stateful_set::StatefulSet;
+use super::template::Image;
 use crate::model::failure::Failure;
 
 const ANNOTATION: &str = "quorate/takeover";
@@ -70,13 +71,13 @@ impl Record {
         }
     }
 
-    /// The annotation, or null.
-    pub fn stored(set: &Value) -> &Value {
-        &set["metadata"]["annotations"][ANNOTATION]
+    /// The text of the annotation.
+    pub fn stored(set: &StatefulSet) -> Option<&str> {
+        set.metadata.annotations.get(ANNOTATION).map(String::as_str)
     }
 
-    pub fn read(set: &Value) -> Result<Option<Self>, Failure> {
-        let text = Self::stored(set).as_str();
+    pub fn read(set: &StatefulSet) -> Result<Option<Self>, Failure> {
+        let text = Self::stored(set);
         text.map(serde_json::from_str).transpose().map_err(|error| {
             Failure::Other(format!(
                 "cannot read the annotation {ANNOTATION}: {error}; use the quoratectl that began the takeover"
@@ -84,12 +85,12 @@ impl Record {
         })
     }
 
-    pub fn write(&self, set: &mut Value) {
-        set["metadata"]["annotations"][ANNOTATION] = json!(self).to_string().into();
+    pub fn write(&self, set: &mut StatefulSet) {
+        set.metadata.annotations.insert(ANNOTATION.to_owned(), json!(self).to_string());
     }
 
-    pub fn erase(set: &mut Value) {
-        remove(&mut set["metadata"]["annotations"], ANNOTATION);
+    pub fn erase(set: &mut StatefulSet) {
+        set.metadata.annotations.remove(ANNOTATION);
     }
 
     /// Where to continue, or to turn back if `target` is the other server.
@@ -158,7 +159,7 @@ mod tests {
     #[test]
     fn stored_record_resumes_at_its_step() {
         for record in from(Record::new(Server::Quorate, 3)) {
-            let mut set = json!({});
+            let mut set = StatefulSet::default();
             record.write(&mut set);
             let read = Record::read(&set).unwrap().unwrap();
             assert_eq!(read.towards(Server::Quorate).step, record.step);

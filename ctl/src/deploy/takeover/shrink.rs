@@ -8,8 +8,10 @@ use std::time::Duration;
 use serde_json::json;
 use tokio::time::timeout;
 
-use super::kubectl::finish;
+use super::kubectl::{finish, manifest};
 use super::members::ATTEMPTS_MAX;
+use super::objects::named;
+use super::objects::pod::Pod;
 use super::record::{Record, Server};
 use super::workload::{Workload, require};
 use super::{routing, template};
@@ -27,12 +29,12 @@ pub async fn shrink(workload: &Workload, record: &Record) -> Result<(), Failure>
     if let Err(error) = workload.move_leader().await {
         warn(&format!("cannot transfer leadership, so clients will see an election: {error}"));
     }
-    let runs_etcd = template::server(&workload.pod(0).await?["spec"]) == Server::Etcd;
+    let runs_etcd = template::server(&workload.pod_spec(0).await?) == Server::Etcd;
     if runs_etcd {
         delay_restarts(workload).await?;
     }
     for ordinal in (1..workload.replicas().await?).rev() {
-        if !template::is_gated(&workload.pod(ordinal).await?["spec"]) {
+        if !template::is_gated(&workload.pod_spec(ordinal).await?) {
             remove_pod(workload, ordinal).await?;
         }
     }
@@ -62,9 +64,9 @@ async fn count_peers(workload: &Workload) -> Result<usize, Failure> {
 async fn delay_restarts(workload: &Workload) -> Result<(), Failure> {
     let serves = async |ordinal| workload.in_pod(ordinal, &["ctl", "endpoint", "health"]).await;
     let restarts = async |ordinal| {
-        let pod = workload.pod(ordinal).await?;
-        let status = template::named(&pod["status"]["containerStatuses"], template::CONTAINER);
-        Ok::<_, Failure>(status["restartCount"].clone())
+        let pod = workload.pod(ordinal).await?.unwrap_or_default();
+        let status = named(&pod.status.container_statuses, template::CONTAINER);
+        Ok::<_, Failure>(status.map(|status| status.restart_count))
     };
     let peers = workload.peers().await.unwrap_or_default();
     // A cluster of fewer than three members loses its quorum during a restart.
@@ -95,7 +97,9 @@ async fn delay_restarts(workload: &Workload) -> Result<(), Failure> {
 /// The kubectl processes that replace the pod with a gated one are started beforehand, and only wait for their input.
 async fn remove_pod(workload: &Workload, ordinal: u64) -> Result<(), Failure> {
     let name = workload.pod_name(ordinal);
-    let pod = json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": name}}).to_string();
+    let mut pod = Pod::default();
+    pod.metadata.name.clone_from(&name);
+    let pod = manifest(&pod);
     let partition =
         json!({"spec": {"updateStrategy": {"rollingUpdate": {"partition": ordinal}}}}).to_string();
     let gate = workload.kubectl.spawn_patch("statefulset", &workload.name)?;

@@ -3,15 +3,17 @@
 use std::path::{Path, PathBuf};
 
 use backup::{BackupFile, ReadError};
-use serde_json::{Value, json};
+use serde_json::json;
 use tokio::process::Command;
 use tokio::time::timeout;
 
 use super::kubectl::parse;
+use super::objects::stateful_set::{ROLLING_UPDATE, StatefulSet, UpdateStrategy};
+use super::objects::{ClaimList, ConfigMap, Secret};
 use super::record::{Record, Server, Step};
 use super::shrink::{is_alone, shrink};
 use super::switch::switch;
-use super::template::{self, items, pod_spec, remove, text};
+use super::template;
 use super::workload::{REVISION_LABEL, Workload, require};
 use super::{Takeover, checks, helper_pod, pause, routing, trial, values};
 use crate::model::failure::Failure;
@@ -28,7 +30,7 @@ pub async fn run(flags: &Takeover, workload: &Workload, record: &Record) -> Resu
         Step::Snapshot => {
             let path = snapshot(flags, workload).await?;
             let set = workload.stateful_set().await?;
-            if record.target == Server::Quorate && template::server(pod_spec(&set)) == Server::Etcd
+            if record.target == Server::Quorate && template::server(set.pod_spec()) == Server::Etcd
             {
                 write_values(flags, &set)?;
             }
@@ -62,7 +64,7 @@ async fn snapshot(flags: &Takeover, workload: &Workload) -> Result<PathBuf, Fail
     Ok(path)
 }
 
-fn write_values(flags: &Takeover, set: &Value) -> Result<(), Failure> {
+fn write_values(flags: &Takeover, set: &StatefulSet) -> Result<(), Failure> {
     let path = flags.snapshot_dir.join(format!("{}-takeover.yaml", flags.name));
     std::fs::write(&path, values::render(set)).map_err(|error| {
         Failure::Other(format!(
@@ -81,13 +83,13 @@ fn write_values(flags: &Takeover, set: &Value) -> Result<(), Failure> {
 fn confirm_pause(
     flags: &Takeover,
     target: Server,
-    set: &Value,
+    set: &StatefulSet,
     snapshot: &Path,
 ) -> Result<(), Failure> {
     let unreadable = |error: ReadError| Failure::Other(error.to_string());
     let snapshot = BackupFile::open(snapshot).map_err(unreadable)?;
     let pause_s =
-        pause::estimate_s(target, snapshot.database_bytes(), pod_spec(set), &flags.apply)?;
+        pause::estimate_s(target, snapshot.database_bytes(), set.pod_spec(), &flags.apply)?;
     complain(&format!("      reads and writes will pause for about {pause_s} s"))?;
     let leases = snapshot.leases().map_err(unreadable)?;
     match leases.iter().map(|(_, ttl_s)| ttl_s.unsigned_abs()).min() {
@@ -101,36 +103,37 @@ fn confirm_pause(
 
 async fn hold(workload: &Workload, record: &Record) -> Result<(), Failure> {
     // Quorate's members shrink now, while they still have their Role. After a mere removal they would rejoin.
-    if !record.is_alone && template::server(&workload.pod(0).await?["spec"]) == Server::Quorate {
-        workload.change(|set| set["spec"]["replicas"] = 1.into()).await?;
+    if !record.is_alone && template::server(&workload.pod_spec(0).await?) == Server::Quorate {
+        workload.change(|set| set.spec.replicas = Some(1)).await?;
         workload.until("the other members to leave", async || is_alone(workload).await).await?;
     }
     let mut running = workload.replicas().await?;
-    while running > 1 && template::is_gated(&workload.pod(running - 1).await?["spec"]) {
+    while running > 1 && template::is_gated(&workload.pod_spec(running - 1).await?) {
         running -= 1;
     }
     make_running_revision_current(workload).await?;
     workload.change(|set| template::hold(set, running)).await?;
-    let is_gated = template::is_gated(pod_spec(&workload.stateful_set().await?));
+    let is_gated = template::is_gated(workload.stateful_set().await?.pod_spec());
     require(is_gated, "Kubernetes dropped the scheduling gate; upgrade it to 1.27 or later")?;
     if record.target == Server::Etcd {
         return Ok(());
     }
     // `helm template` cannot render etcd's token key again, so a sync would prune it.
-    let keep = |secret: &mut Value| {
-        let annotations = &mut secret["metadata"]["annotations"];
-        annotations["argocd.argoproj.io/sync-options"] = "Prune=false".into();
-        remove(annotations, "kubectl.kubernetes.io/last-applied-configuration");
+    let keep = |secret: &mut Secret| {
+        let annotations = &mut secret.metadata.annotations;
+        annotations.insert("argocd.argoproj.io/sync-options".to_owned(), "Prune=false".to_owned());
+        annotations.remove("kubectl.kubernetes.io/last-applied-configuration");
     };
-    workload.kubectl.change("secret", &format!("{}-jwt-token", workload.name), keep).await
+    workload.kubectl.change(&format!("{}-jwt-token", workload.name), keep).await
 }
 
 /// A hold recreates a deleted pod from the current revision. When a takeover turns back after the conversion, that is
 /// still the revision of the other server, which must not start on the converted data.
 async fn make_running_revision_current(workload: &Workload) -> Result<(), Failure> {
     let (set, first) = (workload.stateful_set().await?, workload.pod(0).await?);
-    let running = &first["metadata"]["labels"][REVISION_LABEL];
-    if running.is_null() || *running == set["status"]["currentRevision"] {
+    let labels = first.unwrap_or_default().metadata.labels;
+    let Some(running) = labels.get(REVISION_LABEL) else { return Ok(()) };
+    if *running == set.status.current_revision {
         return Ok(());
     }
     let patch = format!("--patch={}", json!({"status": {"currentRevision": running}}));
@@ -164,40 +167,41 @@ async fn apply(flags: &Takeover, workload: &Workload, target: Server) -> Result<
 
 async fn has_chart(workload: &Workload, target: Server) -> Result<(), Failure> {
     let (name, found) =
-        (&workload.name, template::server(pod_spec(&workload.stateful_set().await?)));
+        (&workload.name, template::server(workload.stateful_set().await?.pod_spec()));
     let remedy = format!("apply the chart of {target} to this release");
     require(found == target, format!("{name} has the template of {found}; {remedy}"))
 }
 
 async fn test_chart(workload: &Workload, record: &Record) -> Result<(), Failure> {
     let (set, first) = (workload.stateful_set().await?, workload.pod(0).await?);
-    let held = set["spec"]["updateStrategy"]["rollingUpdate"]["partition"].as_u64().unwrap_or(0);
+    let held = set.partition();
     require(
-        held > 0 && template::is_gated(pod_spec(&set)),
+        held > 0 && template::is_gated(set.pod_spec()),
         "the chart has released the held rollout; remove updateStrategy, and do not replace the StatefulSet",
     )?;
-    if template::replicas(&set) < held {
-        workload.change(|set| set["spec"]["replicas"] = held.into()).await?;
+    if set.replicas() < held {
+        workload.change(|set| set.spec.replicas = Some(held)).await?;
         return Err(Failure::Other(format!("replicaCount would stop members; set it to {held}")));
     }
     let (size, is_default) =
-        (record.replicas, set["metadata"]["labels"][DEFAULT_SIZE_LABEL].is_string());
+        (record.replicas, set.metadata.labels.contains_key(DEFAULT_SIZE_LABEL));
     require(
-        !is_default || template::replicas(&set) == size,
+        !is_default || set.replicas() == size,
         format!(
             "replicaCount would change from {size} to the chart's default; set it in your values"
         ),
     )?;
-    if !first.is_null() {
-        checks::same_access(&first["spec"], pod_spec(&set))?;
+    if let Some(first) = &first {
+        checks::same_access(&first.spec, set.pod_spec())?;
     }
-    let has_command = template::container(pod_spec(&set))["command"].is_array();
+    let has_command = !template::container(set.pod_spec()).command.is_empty();
     require(
         record.target == Server::Quorate || !has_command,
         "etcd's container has its own command; remove that value until etcd runs",
     )?;
     let output = helper_pod::test_template(workload).await?;
-    let serves = !record.is_alone && template::server(&first["spec"]) == Server::Quorate;
+    let runs_quorate = first.is_some_and(|pod| template::server(&pod.spec) == Server::Quorate);
+    let serves = !record.is_alone && runs_quorate;
     if serves && output.contains("etcd Version: 3.6.") {
         workload.until("the storage version 3.6", async || downgrade(workload).await).await?;
     }
@@ -209,20 +213,20 @@ async fn test_chart(workload: &Workload, record: &Record) -> Result<(), Failure>
 
 /// etcd 3.6 refuses a snapshot of a later storage version. Earlier releases do not look at it.
 async fn downgrade(workload: &Workload) -> Result<(), Failure> {
-    let version = workload.status().await?["storageVersion"].clone();
-    if text(&version).starts_with("3.6") {
+    let version = workload.status().await?.storage_version;
+    if version.starts_with("3.6") {
         return Ok(());
     }
     workload.in_pod(0, &["ctl", "downgrade", "enable", "3.6"]).await?;
-    Err(Failure::Other(format!("it is {version}")))
+    Err(Failure::Other(format!("it is {version:?}")))
 }
 
 /// Includes the claims above `replicas`, which a later scale-out would use.
 async fn archive(workload: &Workload) -> Result<(), Failure> {
-    let claims = parse(&workload.kubectl.run(&["get", "pvc", "-o=json"]).await?)?;
+    let claims: ClaimList = parse(&workload.kubectl.run(&["get", "pvc", "-o=json"]).await?)?;
     let prefix = format!("data-{}-", workload.name);
-    for claim in items(&claims["items"]).iter().filter(|it| it["status"]["phase"] == "Bound") {
-        let ordinal = text(&claim["metadata"]["name"]).strip_prefix(&prefix).map(str::parse);
+    for claim in claims.items.iter().filter(|claim| claim.status.phase == "Bound") {
+        let ordinal = claim.metadata.name.strip_prefix(&prefix).map(str::parse);
         if let Some(Ok(ordinal @ 1..)) = ordinal {
             helper_pod::archive(workload, ordinal).await?;
         }
@@ -230,7 +234,7 @@ async fn archive(workload: &Workload) -> Result<(), Failure> {
     workload.stateful_set().await?;
     // The witness of an earlier attempt would make the converted member foreign.
     let witness = format!("{}-witness", workload.name);
-    workload.kubectl.change("configmap", &witness, |it| remove(it, "data")).await
+    workload.kubectl.change(&witness, |map: &mut ConfigMap| map.data.clear()).await
 }
 
 async fn grow(workload: &Workload, target: Server) -> Result<(), Failure> {
@@ -271,7 +275,7 @@ async fn keep_pods(workload: &Workload) -> Result<(), Failure> {
     }
     let is_seen = async || {
         let set = workload.stateful_set().await?;
-        require(set["status"]["updatedReplicas"] == template::replicas(&set), "a pod is outdated")
+        require(set.status.updated_replicas == Some(set.replicas()), "a pod is outdated")
     };
     workload.until("the StatefulSet's controller", is_seen).await
 }
@@ -281,12 +285,12 @@ async fn cancel(flags: &Takeover, workload: &Workload, record: &Record) -> Resul
     helper_pod::delete_all(workload).await?;
     apply(flags, workload, target).await?;
     let (set, first) = (workload.stateful_set().await?, workload.pod(0).await?);
-    if !first.is_null() {
-        checks::same_access(&first["spec"], pod_spec(&set))?;
+    if let Some(first) = &first {
+        checks::same_access(&first.spec, set.pod_spec())?;
     }
-    let restore = |set: &mut Value| {
+    let restore = |set: &mut StatefulSet| {
         template::finalize(set);
-        set["spec"]["replicas"] = template::replicas(set).max(record.replicas).into();
+        set.spec.replicas = Some(set.replicas().max(record.replicas));
     };
     workload.change(restore).await?;
     for ordinal in 0..workload.replicas().await? {
@@ -299,7 +303,7 @@ async fn cancel(flags: &Takeover, workload: &Workload, record: &Record) -> Resul
 }
 
 async fn release(workload: &Workload, target: Server) -> Result<(), Failure> {
-    workload.change(|set| set["spec"]["updateStrategy"] = json!({"type": "RollingUpdate"})).await?;
+    workload.change(|set| set.spec.update_strategy = UpdateStrategy::of(ROLLING_UPDATE)).await?;
     if target == Server::Etcd {
         let witness = format!("{}-witness", workload.name);
         workload.kubectl.run(&["delete", "configmap", &witness, "--ignore-not-found"]).await?;

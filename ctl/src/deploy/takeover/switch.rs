@@ -1,7 +1,7 @@
 //! Replaces pod 0, the only member, with a pod that converts its data.
 
 use super::record::{Record, Server};
-use super::template::{self, Image, pod_spec};
+use super::template::{self, Image};
 use super::workload::Workload;
 use super::{Takeover, routing};
 use crate::model::failure::Failure;
@@ -33,19 +33,19 @@ async fn protect_clients(
     workload: &Workload,
     record: &Record,
 ) -> Result<(), Failure> {
-    let first = workload.pod(0).await?;
+    let first = workload.pod(0).await?.unwrap_or_default();
     // A takeover that has turned back replaces pod 0 too, although that pod already runs the wanted server.
-    let has_conversion_begun = !template::is_gated(pod_spec(&workload.stateful_set().await?));
+    let has_conversion_begun = !template::is_gated(workload.stateful_set().await?.pod_spec());
     let is_converted = has_conversion_begun
-        && template::server(&first["spec"]) == record.target
-        && !template::is_fallback(&first["spec"]);
+        && template::server(&first.spec) == record.target
+        && !template::is_fallback(&first.spec);
     let will_pause = !is_converted && workload.may_serve(&first).await;
     if !routing::has_ready_bridge(workload).await? {
         if !will_pause {
             return routing::remove_bridge(workload).await;
         }
         let image = match record.target {
-            Server::Quorate => Image::of(pod_spec(&workload.stateful_set().await?)),
+            Server::Quorate => Image::of(workload.stateful_set().await?.pod_spec()),
             Server::Etcd => record.image.clone(),
         };
         if let Err(error) = routing::start_bridge(workload, &image).await {

@@ -1,12 +1,13 @@
 //! Proves the way back while Quorate still serves: a separate pod converts a copy of the data and starts etcd on it, with
 //! the scripts, images, users, settings and limits that pod 0 will have.
 
-use serde_json::{Value, json};
-
 use super::helper_pod;
+use super::objects::named;
+use super::objects::pod::{ContainerStatus, EnvVarSource, PodSpec};
+use super::objects::stateful_set::StatefulSet;
 use super::record::Server;
-use super::template::{self, Image, named, pod_spec, remove};
-use super::workload::{Workload, describe, require};
+use super::template::{self, Image};
+use super::workload::{Workload, require};
 use crate::model::failure::Failure;
 use crate::output::complain;
 
@@ -22,14 +23,14 @@ quorate snapshot restore copy.db --data-dir=data --name="$ETCD_NAME" \
 pub async fn run(workload: &Workload, image: &Image) -> Result<(), Failure> {
     complain("      starting etcd on a copy of the data; clients are served")?;
     let mut spec = spec(&workload.stateful_set().await?, image, &workload.pod_name(0));
-    spec["nodeName"] = workload.pod(0).await?["spec"]["nodeName"].clone();
+    spec.node_name = workload.pod_spec(0).await?.node_name;
     // Stops the pod of an interrupted run. Each of the three waits below takes at most --wait.
-    spec["activeDeadlineSeconds"] = (3 * workload.wait.as_secs()).clamp(1, i32::MAX as u64).into();
+    spec.active_deadline_seconds = Some((3 * workload.wait.as_secs()).clamp(1, i32::MAX as u64));
     let name = helper_pod::create(workload, 0, spec).await?;
     let is_waiting = async || {
-        let pod = workload.kubectl.get("pod", &name).await?;
-        let status = named(&pod["status"]["initContainerStatuses"], COPY);
-        require(status["state"]["running"].is_object(), describe(&pod))
+        let pod = workload.existing_pod(&name).await?;
+        let status = named(&pod.status.init_container_statuses, COPY);
+        require(status.is_some_and(ContainerStatus::is_running), pod.describe())
     };
     workload.until(&format!("the pod {name}"), is_waiting).await?;
     let start = async {
@@ -51,20 +52,19 @@ pub async fn run(workload: &Workload, image: &Image) -> Result<(), Failure> {
     )))
 }
 
-fn spec(set: &Value, image: &Image, first_pod: &str) -> Value {
+fn spec(set: &StatefulSet, image: &Image, first_pod: &str) -> PodSpec {
     let mut spec = helper_pod::spec(set, "", None);
-    let container = &mut spec["containers"][0];
-    let mut limits = template::container(pod_spec(set))["resources"]["limits"].clone();
+    let container = &mut spec.containers[0];
+    let mut limits = template::container(set.pod_spec()).limits();
     // Unlike a claim, the copy would count towards this limit.
-    remove(&mut limits, "ephemeral-storage");
-    container["resources"]["limits"] = limits;
-    for variable in container["env"].as_array_mut().into_iter().flatten() {
-        if variable["valueFrom"]["fieldRef"]["fieldPath"] == "metadata.name" {
-            *variable = json!({"name": variable["name"], "value": first_pod});
-        }
+    limits.remove("ephemeral-storage");
+    container.resources.get_or_insert_default().limits = limits;
+    for variable in container.env.iter_mut().filter(|variable| variable.is_pod_name()) {
+        variable.value = first_pod.to_owned();
+        variable.value_from = EnvVarSource::default();
     }
     let copy = image.offline_container(&mut spec, COPY, RESTORE_COPY);
-    spec["initContainers"] = json!([copy]);
+    spec.init_containers = vec![copy];
     template::add_export(&mut spec, image);
     spec
 }

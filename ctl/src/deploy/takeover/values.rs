@@ -1,8 +1,7 @@
 //! The values file that a takeover writes: those defaults of Bitnami's chart that the release must keep.
 
-use serde_json::Value;
-
-use super::template::{self, container, items, text};
+use super::objects::stateful_set::StatefulSet;
+use super::template::container;
 
 const HEADER: &str = "\
 # Written by quoratectl takeover, and overwritten by the next one. Use these values in addition to your own.
@@ -10,20 +9,19 @@ const HEADER: &str = "\
 ";
 
 /// `set` has the template of Bitnami's chart.
-pub fn render(set: &Value) -> String {
-    let spec = template::pod_spec(set);
-    let mut values = format!("{HEADER}replicaCount: {}\n", template::replicas(set));
-    if set["spec"]["selector"]["matchLabels"]["app.kubernetes.io/component"].is_null() {
+pub fn render(set: &StatefulSet) -> String {
+    let spec = set.pod_spec();
+    let mut values = format!("{HEADER}replicaCount: {}\n", set.replicas());
+    if !set.spec.selector.match_labels.contains_key("app.kubernetes.io/component") {
         values += "shortSelector: true\n";
     }
-    if container(spec)["resources"]["limits"]["memory"].is_null() {
+    if !container(spec).limits().contains_key("memory") {
         values += "resourcesPreset: none\n";
     }
     // Under Helm the chart finds the key itself, and Helm would delete a Secret that the values call existing.
-    let is_release = set["metadata"]["annotations"]["meta.helm.sh/release-name"].is_string();
-    let key = format!("{}-jwt-token", text(&set["metadata"]["name"]));
-    let has_key =
-        items(&spec["volumes"]).iter().any(|volume| volume["secret"]["secretName"] == key);
+    let is_release = set.metadata.annotations.contains_key("meta.helm.sh/release-name");
+    let key = format!("{}-jwt-token", set.metadata.name);
+    let has_key = spec.volumes.iter().any(|volume| volume.secret_name() == Some(key.as_str()));
     if has_key && !is_release {
         values += &format!("auth:\n  token:\n    privateKey:\n      existingSecret: {key}\n");
     }
@@ -32,13 +30,15 @@ pub fn render(set: &Value) -> String {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
+    use serde_json::{Value, json};
 
     use super::*;
+    use crate::deploy::takeover::objects::from_json;
 
     #[test]
     fn values_keep_size_selector_and_key_but_no_tuning() {
-        let parsed = |set: &Value| serde_yaml::from_str::<Value>(&render(set)).unwrap();
+        let parsed =
+            |set: &Value| serde_yaml::from_str::<Value>(&render(&from_json(set.clone()))).unwrap();
         let spec = json!({"volumes": [{"secret": {"secretName": "x-jwt-token"}}]});
         let mut set =
             json!({"metadata": {"name": "x"}, "spec": {"replicas": 1, "template": {"spec": spec}}});

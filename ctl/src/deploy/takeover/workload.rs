@@ -3,12 +3,14 @@
 use std::cell::{Cell, RefCell};
 use std::time::Duration;
 
-use serde_json::Value;
 use tokio::time::{Instant, sleep};
 
 use super::kubectl::Kubectl;
+use super::objects::named;
+use super::objects::pod::{ContainerStatus, Pod, PodSpec};
+use super::objects::stateful_set::StatefulSet;
 use super::record::Record;
-use super::template::{self, items, text};
+use super::template;
 use crate::model::failure::Failure;
 use crate::output::complain;
 
@@ -25,38 +27,42 @@ pub struct Workload {
     /// The limit of each wait.
     pub wait: Duration,
     /// The record as this run has found or last written it. Any other record is that of a later run, which wins.
-    record: RefCell<Value>,
+    record: RefCell<Option<String>>,
     is_replaced: Cell<bool>,
 }
 
 impl Workload {
     pub async fn open(kubectl: Kubectl, name: &str, wait: Duration) -> Result<Self, Failure> {
-        let record = Record::stored(&kubectl.get("statefulset", name).await?).clone().into();
+        let set = kubectl.get::<StatefulSet>(name).await?;
+        let record = set.as_ref().and_then(Record::stored).map(str::to_owned).into();
         Ok(Self { kubectl, name: name.to_owned(), wait, record, is_replaced: false.into() })
     }
 
-    pub async fn stateful_set(&self) -> Result<Value, Failure> {
-        let set = self.kubectl.get("statefulset", &self.name).await?;
-        let hint = "check the name, --namespace and --context";
-        require(!set.is_null(), format!("there is no StatefulSet {}; {hint}", self.name))?;
+    pub async fn stateful_set(&self) -> Result<StatefulSet, Failure> {
+        let Some(set) = self.kubectl.get::<StatefulSet>(&self.name).await? else {
+            return Err(Failure::Other(format!(
+                "there is no StatefulSet {}; check the name, --namespace and --context",
+                self.name
+            )));
+        };
         self.compare_record(&set).map(|()| set)
     }
 
-    pub async fn change(&self, change: impl Fn(&mut Value)) -> Result<(), Failure> {
-        let written = RefCell::new(Value::Null);
-        let if_own = |set: &mut Value| {
+    pub async fn change(&self, change: impl Fn(&mut StatefulSet)) -> Result<(), Failure> {
+        let written = RefCell::new(None);
+        let if_own = |set: &mut StatefulSet| {
             if self.compare_record(set).is_ok() {
                 change(set);
-                written.replace(Record::stored(set).clone());
+                written.replace(Record::stored(set).map(str::to_owned));
             }
         };
-        self.kubectl.change("statefulset", &self.name, if_own).await?;
+        self.kubectl.change(&self.name, if_own).await?;
         self.record.swap(&written);
         self.is_own()
     }
 
-    fn compare_record(&self, set: &Value) -> Result<(), Failure> {
-        if *Record::stored(set) != *self.record.borrow() {
+    fn compare_record(&self, set: &StatefulSet) -> Result<(), Failure> {
+        if Record::stored(set) != self.record.borrow().as_deref() {
             self.is_replaced.set(true);
         }
         self.is_own()
@@ -79,16 +85,16 @@ impl Workload {
     }
 
     pub async fn replicas(&self) -> Result<u64, Failure> {
-        Ok(template::replicas(&self.stateful_set().await?))
+        Ok(self.stateful_set().await?.replicas())
     }
 
     /// The revision of the current template, once the controller has seen the last change.
     pub async fn revision(&self) -> Result<String, Failure> {
         self.until("the StatefulSet's controller", async || {
             let set = self.stateful_set().await?;
-            let is_seen = set["status"]["observedGeneration"] == set["metadata"]["generation"];
+            let is_seen = set.status.observed_generation == set.metadata.generation;
             require(is_seen, "it has not seen the last change")?;
-            Ok(text(&set["status"]["updateRevision"]).to_owned())
+            Ok(set.status.update_revision)
         })
         .await
     }
@@ -97,15 +103,25 @@ impl Workload {
         format!("{}-{ordinal}", self.name)
     }
 
-    /// Returns null if the pod does not exist.
-    pub async fn pod(&self, ordinal: u64) -> Result<Value, Failure> {
-        self.kubectl.get("pod", &self.pod_name(ordinal)).await
+    pub async fn pod(&self, ordinal: u64) -> Result<Option<Pod>, Failure> {
+        self.kubectl.get(&self.pod_name(ordinal)).await
+    }
+
+    /// Is empty if the pod does not exist.
+    pub async fn pod_spec(&self, ordinal: u64) -> Result<PodSpec, Failure> {
+        Ok(self.pod(ordinal).await?.unwrap_or_default().spec)
+    }
+
+    /// Fails if the pod does not exist.
+    pub async fn existing_pod(&self, name: &str) -> Result<Pod, Failure> {
+        let missing =
+            || Failure::Other("the pod does not exist; see kubectl get events".to_owned());
+        self.kubectl.get(name).await?.ok_or_else(missing)
     }
 
     /// Whether the pod is absent or gated, so that nothing uses its claim.
     pub async fn is_stopped(&self, ordinal: u64) -> Result<bool, Failure> {
-        let pod = self.pod(ordinal).await?;
-        Ok(pod.is_null() || template::is_gated(&pod["spec"]))
+        Ok(self.pod(ordinal).await?.is_none_or(|pod| template::is_gated(&pod.spec)))
     }
 
     /// Replaces the pod unless it has the current template. The grace period is short because acknowledged writes are
@@ -117,17 +133,18 @@ impl Workload {
         let delete = ["delete", "pod", &by_name, &outdated, "--grace-period=1", "--wait=false"];
         self.until(&format!("a new pod {name}"), async || {
             self.kubectl.run(&delete).await?;
-            let pod = self.pod(ordinal).await?;
-            require(pod["metadata"]["labels"][REVISION_LABEL] == *revision, describe(&pod))
+            let pod = self.existing_pod(&name).await?;
+            require(pod.metadata.labels.get(REVISION_LABEL) == Some(&revision), pod.describe())
         })
         .await
     }
 
     pub async fn until_ready(&self) -> Result<(), Failure> {
         for ordinal in 0..self.replicas().await? {
-            self.until(&format!("{} to be ready", self.pod_name(ordinal)), async || {
-                let pod = self.pod(ordinal).await?;
-                require(is_ready(&pod), describe(&pod))
+            let name = self.pod_name(ordinal);
+            self.until(&format!("{name} to be ready"), async || {
+                let pod = self.existing_pod(&name).await?;
+                require(pod.is_ready(), pod.describe())
             })
             .await?;
         }
@@ -164,37 +181,10 @@ pub fn require(holds: bool, otherwise: impl Into<String>) -> Result<(), Failure>
     if holds { Ok(()) } else { Err(Failure::Other(otherwise.into())) }
 }
 
-pub fn is_ready(pod: &Value) -> bool {
-    let conditions = items(&pod["status"]["conditions"]);
-    conditions.iter().any(|it| it["type"] == "Ready" && it["status"] == "True")
-}
-
 /// Whether one of the takeover's containers has exited with an error, and does not run now. Sidecars do not count.
-pub fn has_failed(pod: &Value) -> bool {
-    let has_failed = |container: &Value| {
-        let is_waiting = container["state"]["waiting"].is_object();
-        let state = if is_waiting { &container["lastState"] } else { &container["state"] };
-        state["terminated"]["exitCode"].as_i64().is_some_and(|code| code != 0)
-    };
-    let status = &pod["status"];
-    status["phase"] == "Failed"
-        || has_failed(template::named(&status["initContainerStatuses"], template::EXPORT))
-        || has_failed(template::named(&status["containerStatuses"], template::CONTAINER))
-}
-
-/// The most specific reason that Kubernetes gives for a pod's state.
-pub fn describe(pod: &Value) -> String {
-    if pod.is_null() {
-        return "the pod does not exist; see kubectl get events".to_owned();
-    }
-    let status = &pod["status"];
-    let containers = ["initContainerStatuses", "containerStatuses"].map(|it| items(&status[it]));
-    let states = containers.into_iter().flatten();
-    let states = states.flat_map(|it| {
-        [&it["state"]["terminated"], &it["lastState"]["terminated"], &it["state"]["waiting"]]
-    });
-    let mut states = states.chain(items(&status["conditions"]));
-    let reason = states.find_map(|it| text(&it["message"]).lines().last());
-    let (phase, name) = (text(&status["phase"]), text(&pod["metadata"]["name"]));
-    format!("{}; see kubectl describe pod {name}", reason.unwrap_or(phase))
+pub fn has_failed(pod: &Pod) -> bool {
+    let export = named(&pod.status.init_container_statuses, template::EXPORT);
+    let member = named(&pod.status.container_statuses, template::CONTAINER);
+    pod.status.phase == "Failed"
+        || export.into_iter().chain(member).any(ContainerStatus::has_failed)
 }
