@@ -21,16 +21,20 @@ const PACKAGE_PLACES: [&str; 2] = ["", "target/release-archive"];
 const STORE_VARIABLES: [(&str, &str); 3] = [
     (
         "s3://",
-        "AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY AWS_ENDPOINT_URL AWS_ENDPOINT_URL_S3 AWS_REGION \
-         AWS_VIRTUAL_HOSTED_STYLE_REQUEST AWS_REQUEST_CHECKSUM_CALCULATION",
+        "AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY AWS_ENDPOINT_URL AWS_ENDPOINT_URL_S3 AWS_ENDPOINT AWS_REGION \
+         AWS_DEFAULT_REGION AWS_CA_BUNDLE AWS_VIRTUAL_HOSTED_STYLE_REQUEST AWS_REQUEST_CHECKSUM_CALCULATION",
     ),
     (
         "az://",
         "AZURE_STORAGE_ACCOUNT AZURE_STORAGE_KEY AZURE_STORAGE_SAS_TOKEN AZURE_STORAGE_ENDPOINT AZURE_CLIENT_ID \
-         AZURE_TENANT_ID AZURE_CLIENT_SECRET",
+         AZURE_TENANT_ID AZURE_CLIENT_SECRET AZURE_FEDERATED_TOKEN_FILE",
     ),
-    ("gs://", "GOOGLE_BASE_URL"),
+    ("gs://", "GOOGLE_APPLICATION_CREDENTIALS GOOGLE_BASE_URL"),
 ];
+
+/// The endings of those variables that authenticate.
+const SECRET_ENDINGS: [&str; 6] =
+    ["_KEY", "_KEY_ID", "_TOKEN", "_TOKEN_FILE", "_SECRET", "_CREDENTIALS"];
 
 /// The arguments from which `cluster.yaml` is written.
 #[derive(Args, Debug, Default)]
@@ -183,13 +187,13 @@ pub fn credentials_of_shell(backup: &mut Backups) -> Variables {
     else {
         return Variables::new();
     };
-    let is_secret =
-        |name: &str| ["_KEY", "_KEY_ID", "_TOKEN", "_SECRET"].iter().any(|end| name.ends_with(end));
-    let is_temporary =
-        backup.to.starts_with("s3://") && std::env::var_os("AWS_SESSION_TOKEN").is_some();
+    // The bucket's client takes an empty variable as unset.
+    let variable = |name: &str| std::env::var(name).ok().filter(|value| !value.trim().is_empty());
+    let is_secret = |name: &str| SECRET_ENDINGS.iter().any(|end| name.ends_with(end));
+    let is_temporary = backup.to.starts_with("s3://") && variable("AWS_SESSION_TOKEN").is_some();
     let names = names.split_whitespace().filter(|name| !(is_temporary && is_secret(name)));
     let credentials: Variables =
-        names.filter_map(|name| Some((name.to_owned(), std::env::var(name).ok()?))).collect();
+        names.filter_map(|name| Some((name.to_owned(), variable(name)?))).collect();
     let flag = "--instance-credentials".to_owned();
     if !credentials.keys().any(|name| is_secret(name)) && !backup.flags.contains(&flag) {
         say(
@@ -214,5 +218,24 @@ fn only_package(directory: &Path) -> Result<Option<PathBuf>, Failure> {
     match found.len() {
         0 | 1 => Ok(found.pop()),
         count => Err(wrong(format!("there are {count} packages; choose one with --package"))),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn hosts_get_every_documented_variable_of_a_store_but_the_session_token() {
+        let page = include_str!("../../../../docs/reference/backup.md");
+        let is_variable = |word: &&str| {
+            ["AWS_", "AZURE_", "GOOGLE_"].iter().any(|prefix| word.starts_with(prefix))
+        };
+        let is_copied = |name: &&str| {
+            STORE_VARIABLES.iter().any(|(_, names)| names.split(' ').any(|known| known == *name))
+        };
+        let documented = page.split('`').filter(is_variable);
+        let left_behind = Vec::from_iter(documented.filter(|name| !is_copied(name)));
+        assert_eq!(left_behind, ["AWS_SESSION_TOKEN"]);
     }
 }
