@@ -21,6 +21,10 @@ const CERTIFICATE_FILTERS: [&str; 5] = [
     "ETCD_PEER_CERT_ALLOWED_CN",
 ];
 
+/// Variables from `extraEnvVars` without which requests that succeed now may be rejected.
+const LIMITS: [&str; 3] =
+    ["ETCD_QUOTA_BACKEND_BYTES", "ETCD_MAX_TXN_OPS", "ETCD_MAX_REQUEST_BYTES"];
+
 /// A conversion writes a snapshot and a new database beside the old one.
 const DATABASE_COPIES: u64 = 2;
 /// Two WAL segments of etcd, and one to spare.
@@ -112,6 +116,12 @@ pub fn same_access(old: &PodSpec, new: &PodSpec) -> Result<(), Failure> {
         template::server(old) == Server::Quorate || before.iter().all(|it| after.contains(it)),
         "extraEnvVarsCM or extraEnvVarsSecret would change; keep them until the takeover is complete",
     )?;
+    for name in LIMITS {
+        require(
+            variable(old, name).is_none() || variable(new, name).is_some(),
+            format!("{name} would be lost; keep it in extraEnvVars until the takeover is complete"),
+        )?;
+    }
     access(old).iter().zip(access(new)).try_for_each(|((value, old), (_, new))| {
         let remedy = "keep the release's values until the takeover is complete";
         require(*old == new, format!("{value} would change from {old} to {new}; {remedy}"))
@@ -165,6 +175,13 @@ mod tests {
     fn small_or_unknown_free_space_is_refused() {
         let reports = ["1048576 2293760\n", "1048576 2293759\n", "1048576 -", ""];
         assert_eq!(reports.map(|it| disk_space("x", it).is_ok()), [true, false, false, false]);
+    }
+
+    #[test]
+    fn limit_may_be_added_but_not_forgotten() {
+        assert!(same_access(&with("A"), &with("ETCD_MAX_TXN_OPS")).is_ok());
+        let error = same_access(&with("ETCD_MAX_TXN_OPS"), &with("A")).unwrap_err().to_string();
+        assert!(error.starts_with("ETCD_MAX_TXN_OPS would be lost"), "{error}");
     }
 
     #[test]
