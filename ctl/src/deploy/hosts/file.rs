@@ -87,7 +87,7 @@ pub struct ClusterFile {
 
 /// The section `ca`. The paths are relative to the file's directory.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, expecting = "the keys cert and key")]
 pub struct CaFiles {
     /// The CA's certificate, followed by those of its issuers.
     pub cert: PathBuf,
@@ -96,7 +96,7 @@ pub struct CaFiles {
 
 /// The section `backup`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields, default)]
+#[serde(deny_unknown_fields, default, expecting = "the keys to and flags")]
 pub struct Backups {
     /// A bucket's URL, or a directory on each host.
     pub to: String,
@@ -185,6 +185,21 @@ impl ClusterFile {
     pub fn text(&self) -> String {
         HEADER.to_owned() + &yaml(self)
     }
+}
+
+/// Adds settings to the text of a file, and keeps its comments. `None` if its layout does not allow that.
+pub fn with_settings(text: &str, added: &Mapping) -> Option<String> {
+    let mut expected = ClusterFile::parse(text).ok()?;
+    expected.settings.extend(added.clone());
+    let block = String::from_iter(yaml(added).lines().map(|line| format!("\n  {line}")));
+    let section = format!("settings:{block}");
+    let mut lines = Vec::from_iter(text.lines());
+    match lines.iter().position(|line| ["settings:", "settings: {}"].contains(&line.trim_end())) {
+        Some(place) => lines[place] = &section,
+        None => lines.push(&section),
+    }
+    let edited = lines.join("\n") + "\n";
+    if ClusterFile::parse(&edited).ok()? == expected { Some(edited) } else { None }
 }
 
 impl Default for Backups {
@@ -368,6 +383,18 @@ mod tests {
             (LOCAL_STORE, "--keep 14".into())
         );
         assert_eq!(ClusterFile::parse(&file.text()).unwrap(), file);
+    }
+
+    #[test]
+    fn settings_are_added_without_changing_the_rest_of_the_text() {
+        let added = serde_yaml::from_str("cors: a").unwrap();
+        let edited = |rest: &str| with_settings(&format!("hosts: [a] # Mine.{rest}"), &added);
+        let expected = "hosts: [a] # Mine.\nsettings:\n  cors: a\n";
+        assert_eq!(edited("").unwrap(), expected);
+        assert_eq!(edited("\nsettings: {}\n").unwrap(), expected);
+        assert_eq!(edited("\nsettings:\n  b: 1").unwrap(), format!("{expected}  b: 1\n"));
+        assert_eq!(edited("\nsettings: {b: 1}"), None);
+        assert_eq!(edited("\nsettings:\n    b: 1"), None);
     }
 
     #[test]

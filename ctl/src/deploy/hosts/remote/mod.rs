@@ -33,7 +33,7 @@ pub use connection::host_of_alias;
 pub use pool::Pool;
 
 /// The settings and certificates.
-const ETC: &str = "/etc/quorate";
+pub const ETC: &str = "/etc/quorate";
 /// The member's data directory.
 pub const DATA: &str = "/var/lib/quorate";
 

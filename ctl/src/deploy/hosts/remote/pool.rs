@@ -59,6 +59,14 @@ impl Pool {
         Ok(())
     }
 
+    /// Replaces the connections to these hosts. Another run may have had their locks in between.
+    pub async fn reconnect(&mut self, hosts: &[Host]) -> Result<(), Failure> {
+        for host in hosts {
+            self.logins.remove(&key(host));
+        }
+        self.connect(hosts).await
+    }
+
     /// The connection that [`Self::connect`] has opened.
     pub fn remote(&self, host: &Host) -> Result<Remote, Failure> {
         match self.logins.get(&key(host)) {
