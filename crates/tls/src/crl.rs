@@ -52,6 +52,14 @@ impl Revoked {
     }
 }
 
+/// Whether two CRL files are valid and make a member reject the same certificates.
+pub fn revoke_the_same(one: &str, other: &str) -> bool {
+    match (Revoked::read(one.as_bytes()), Revoked::read(other.as_bytes())) {
+        (Ok(one), Ok(other)) => one.0 == other.0,
+        _ => false,
+    }
+}
+
 fn serials(list: &[u8]) -> Result<Vec<Vec<u8>>, MaterialError> {
     let (rest, list) =
         CertificateRevocationList::from_der(list).map_err(MaterialError::MalformedCrl)?;

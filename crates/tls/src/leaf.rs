@@ -8,10 +8,12 @@
 use rustls::pki_types::{
     AlgorithmIdentifier, CertificateDer, InvalidSignature, SignatureVerificationAlgorithm,
 };
-use x509_parser::asn1_rs::{Any, Class, ToDer};
+use x509_parser::asn1_rs::{Any, Class};
 use x509_parser::certificate::X509Certificate;
 use x509_parser::prelude::FromDer;
 use x509_parser::x509::X509Version;
+
+use crate::der::{elements, with_content};
 
 /// `[0] { INTEGER 2 }`: version 3 (RFC 5280, section 4.1).
 const VERSION_3: &[u8] = &[0xa0, 3, 2, 1, 2];
@@ -86,21 +88,6 @@ fn fields(content: &[u8]) -> Option<Vec<u8>> {
         }
     }
     Some(fields)
-}
-
-/// Splits concatenated DER elements, returning each one parsed and as raw bytes.
-fn elements(mut content: &[u8]) -> Option<Vec<(Any<'_>, &[u8])>> {
-    let mut elements = Vec::new();
-    while !content.is_empty() {
-        let (rest, element) = Any::from_der(content).ok()?;
-        elements.push((element, &content[..content.len() - rest.len()]));
-        content = rest;
-    }
-    Some(elements)
-}
-
-fn with_content(element: &Any<'_>, content: &[u8]) -> Option<Vec<u8>> {
-    Any::new(element.header.clone(), content).to_der_vec().ok()
 }
 
 /// Wraps a signature algorithm to verify the original bytes (`signed`) in place of the rewritten ones (`given`).

@@ -30,6 +30,7 @@ mod client_hello;
 mod contents;
 #[cfg(feature = "connections")]
 mod crl;
+mod der;
 mod error;
 #[cfg(feature = "connections")]
 mod expiry;
@@ -85,6 +86,8 @@ pub use cipher::CipherSuite;
 pub use client::{Client, ClientFiles};
 #[cfg(feature = "connections")]
 pub use client_hello::offers_http1;
+#[cfg(feature = "connections")]
+pub use crl::revoke_the_same;
 pub use error::Error;
 #[cfg(feature = "connections")]
 pub use error::HandshakeError;

@@ -3,12 +3,14 @@
 use std::fmt;
 
 use rcgen::{
-    BasicConstraints, CertificateRevocationListParams, IsCa, Issuer, KeyIdMethod, KeyPair,
-    KeyUsagePurpose, RevokedCertParams, SerialNumber,
+    BasicConstraints, Certificate, CertificateRevocationListParams, IsCa, KeyUsagePurpose,
+    RevokedCertParams, SerialNumber,
 };
 
+use super::convert::pem;
 use super::pair::{generate, key};
-use super::{Pair, Usage, Validity, inspect, matches, request, subject};
+use super::signer::Signer;
+use super::{Pair, Usage, Validity, inspect, matches, permits, request, subject, verify_chain};
 use crate::{Error, material};
 
 /// The contents of a certificate to issue.
@@ -27,7 +29,7 @@ pub struct Request {
 /// A CA certificate and its private key. The `Debug` output omits the key.
 pub struct Authority {
     pair: Pair,
-    issuer: Issuer<'static, KeyPair>,
+    signer: Signer,
 }
 
 impl fmt::Debug for Authority {
@@ -75,10 +77,9 @@ impl Authority {
             ));
         }
         let certificates = material::certificates(cert_pem.as_bytes())?;
-        let issuer = Issuer::from_ca_cert_der(&certificates[0], key)
-            .map_err(subject::cannot("an issuer from the CA certificate"))?;
+        let signer = Signer::new(&certificates[0], key)?;
         let pair = Pair { cert_pem: cert_pem.to_owned(), key_pem: key_pem.to_owned() };
-        Ok(Self { pair, issuer })
+        Ok(Self { pair, signer })
     }
 
     /// The CA certificate, for trust bundles.
@@ -95,16 +96,16 @@ impl Authority {
     ///
     /// # Errors
     ///
-    /// [`Error::Material`] if a name cannot be encoded in a certificate.
+    /// [`Error::Material`] if a name cannot be encoded, or the certificate would not verify against this CA.
     pub fn issue(&self, request: &Request) -> Result<Pair, Error> {
         let mut params = subject::params(&request.common_name, &request.sans)?;
         subject::valid(&mut params, request.validity)?;
         subject::used_for(&mut params, request.usage);
         params.use_authority_key_identifier_extension = true;
         let key = generate()?;
-        let certificate =
-            params.signed_by(&key, &self.issuer).map_err(subject::cannot("a certificate"))?;
-        Ok(Pair { cert_pem: certificate.pem(), key_pem: key.serialize_pem() })
+        let draft = params.signed_by(&key, &self.signer.draft_issuer);
+        let draft = draft.map_err(subject::cannot("a certificate"))?;
+        Ok(Pair { cert_pem: self.finish(&draft, request.usage)?, key_pem: key.serialize_pem() })
     }
 
     /// Makes a CRL that lists `serials`, each in hexadecimal as [`inspect`] returns it.
@@ -128,9 +129,11 @@ impl Authority {
             crl_number: validity.not_before.unsigned_abs().into(),
             issuing_distribution_point: None,
             revoked_certs: revoked.collect::<Result<_, Error>>()?,
-            key_identifier_method: KeyIdMethod::Sha256,
+            key_identifier_method: self.signer.key_identifier.clone(),
         };
-        params.signed_by(&self.issuer).and_then(|list| list.pem()).map_err(subject::cannot("a CRL"))
+        let draft =
+            params.signed_by(&self.signer.draft_issuer).map_err(subject::cannot("a CRL"))?;
+        Ok(pem("X509 CRL", &self.signer.finish(draft.der())?))
     }
 
     /// Issues a certificate for a CSR after checking the CSR's signature. Only the key, common name and SANs come from
@@ -139,7 +142,7 @@ impl Authority {
     ///
     /// # Errors
     ///
-    /// [`Error::Material`] when the request cannot be read or was not signed by its key.
+    /// [`Error::Material`] when the request cannot be read or was not signed by its key, or as [`Self::issue`].
     pub fn sign(
         &self,
         request_pem: &str,
@@ -153,9 +156,22 @@ impl Authority {
         subject::used_for(&mut params, usage);
         params.use_authority_key_identifier_extension = true;
         request.params = params;
-        let certificate =
-            request.signed_by(&self.issuer).map_err(subject::cannot("a certificate"))?;
-        Ok(certificate.pem())
+        let draft = request.signed_by(&self.signer.draft_issuer);
+        self.finish(&draft.map_err(subject::cannot("a certificate"))?, usage)
+    }
+
+    /// Signs a certificate, and verifies it as a member would at the first second at which both it and the CA are valid.
+    fn finish(&self, draft: &Certificate, usage: Usage) -> Result<String, Error> {
+        let cert_pem = pem("CERTIFICATE", &self.signer.finish(draft.der())?);
+        let (issued, ca) = (inspect(&cert_pem)?, inspect(self.cert_pem())?);
+        if let Some(san) = issued.sans.iter().find(|san| !permits(self.cert_pem(), san)) {
+            return Err(Error::Material(format!("the CA's name constraints do not permit {san}")));
+        }
+        verify_chain(&cert_pem, self.cert_pem(), usage, issued.not_before.max(ca.not_before))
+            .map_err(|why| {
+                Error::Material(format!("the CA cannot issue a usable certificate: {why}"))
+            })?;
+        Ok(cert_pem)
     }
 }
 

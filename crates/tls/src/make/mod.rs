@@ -5,13 +5,18 @@
 
 mod authority;
 mod auto;
+mod constraints;
+mod convert;
 mod inspect;
 mod pair;
 mod request;
+mod signer;
 mod subject;
 
 pub use authority::{Authority, Request};
 pub use auto::{AutoPair, auto};
+pub use constraints::permits;
+pub use convert::{certificates_as_pem, key_as_pem};
 pub use inspect::{Inspected, inspect, matches, verify_chain};
 pub use pair::{Pair, new_key, new_rsa_key};
 pub use request::{Requested, requested, signing_request};

@@ -7,6 +7,7 @@ mod handshakes;
 mod key_exchange;
 mod kinds;
 mod making;
+mod organisations;
 mod refusals;
 mod rotation;
 mod site;

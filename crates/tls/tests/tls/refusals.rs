@@ -49,7 +49,7 @@ async fn tls12_client_learns_of_rejection_during_the_handshake() {
 #[tokio::test]
 async fn expired_and_not_yet_valid_certificates_are_rejected() {
     let site = Site::new();
-    let past = Validity { not_before: now() - 2000, not_after: now() - 1000 };
+    let past = Validity { not_before: now() - 2000, not_after: now() - 10 };
     site.install("client", &pair_valid(&site.authority, "client", Usage::Client, past));
     let why = refusal(&site.server(), &site.client()).await;
     assert!(why.contains("expired"), "{why}");
@@ -63,7 +63,7 @@ async fn expired_and_not_yet_valid_certificates_are_rejected() {
 #[tokio::test]
 async fn certificates_of_an_expired_ca_are_rejected() {
     let site = Site::new();
-    let past = Validity { not_before: now() - 2000, not_after: now() - 1000 };
+    let past = Validity { not_before: now() - 2000, not_after: now() - 10 };
     let old = tls::make::Authority::new("old", past).unwrap();
     site.write("ca.pem", format!("{}{}", site.authority.cert_pem(), old.cert_pem()));
     joined(&site.server(), &site.client()).await;

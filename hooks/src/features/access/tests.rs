@@ -165,7 +165,7 @@ fn password_from_a_file_is_cleaned_and_a_bad_one_is_refused() {
 }
 
 fn authority() -> Authority {
-    Authority::new("theirs", Validity::days(NOW, 30)).unwrap()
+    Authority::new("theirs", Validity::days(NOW - 200_000, 33)).unwrap()
 }
 
 fn issued(authority: &Authority, name: &str, usage: Usage, validity: Validity) -> String {
