@@ -1,5 +1,9 @@
 //! The duration parser of the member, `quoratectl` and the charm. It accepts what Go accepts (`300ms`, `1.5h`, `2h45m`,
-//! a bare `0`), and days of 24 hours (`2d`).
+//! a bare `0`), and days of 24 hours (`2d`). [`span`] prints a time for people.
+
+mod span;
+
+pub use span::span;
 
 const UNITS: [(&str, f64); 9] = [
     ("ns", 1.0),

@@ -14,7 +14,7 @@ pub use fields::{
     event_type, events as event_fields, field, header as header_fields, pair as pair_fields,
 };
 pub use json::{of as json_of, text as json_text};
-pub use numbers::{duration, size};
+pub use numbers::{duration, size, time_left};
 pub use simple::Pairs;
 pub use table::table;
 

@@ -17,6 +17,15 @@ pub fn duration(time: Duration) -> String {
     format!("{}{name}", decimal(nanoseconds, unit))
 }
 
+/// The time until a certificate expires, for a table: `3 days`, or `expired`.
+pub fn time_left(expiry_s: i64, now_s: i64) -> String {
+    if expiry_s < now_s {
+        "expired".to_owned()
+    } else {
+        ::duration::span(expiry_s.saturating_sub(now_s))
+    }
+}
+
 fn seconds(time: Duration) -> String {
     let whole = time.as_secs();
     let (hours, minutes) = (whole / 3600, whole / 60 % 60);
@@ -46,6 +55,12 @@ mod tests {
         for (bytes, expected) in sizes {
             assert_eq!(size(bytes), expected);
         }
+    }
+
+    #[test]
+    fn time_left_is_neither_negative_nor_zero_days() {
+        let left = [-1, 7200, 86_400].map(|expiry_s| time_left(expiry_s, 0));
+        assert_eq!(left, ["expired", "2 hours", "1 day"]);
     }
 
     #[test]

@@ -5,7 +5,8 @@ use client::details::MIGRATION_ADVICE;
 use client::printable::escape;
 use client::usage;
 use health::{
-    ClusterSize, Facts, Finding, Impairment, Progress, Quorum, QuotaUsage, Validity, quorum_size,
+    ClusterSize, Expiry, Facts, Finding, Impairment, Progress, Quorum, QuotaUsage, Validity,
+    quorum_size,
 };
 use json_types::phrases::OPERATOR_NEEDED;
 
@@ -14,14 +15,12 @@ use super::poller::{ClusterStatus, KeyUsage, MemberStatus};
 use super::reported;
 use crate::output::size;
 
-const DAY_S: i64 = 24 * 3600;
-
 /// One line per recommended action, most urgent first; empty for a healthy cluster.
 pub fn advise(cluster: &ClusterStatus, now_s: i64) -> Vec<String> {
     let findings = health::findings(facts(cluster, now_s));
     let further = reported::further_lines(cluster, &findings);
     let mut advice: Vec<_> =
-        findings.into_iter().flat_map(|finding| lines(finding, cluster, now_s)).collect();
+        findings.into_iter().flat_map(|finding| lines(finding, cluster)).collect();
     advice.extend(further);
     advice.extend(cluster.members.iter().filter_map(|seen| out_of_reach(seen, cluster)));
     if cluster.details().any(|details| details.is_migrating) {
@@ -110,7 +109,7 @@ fn voters(cluster: &ClusterStatus) -> impl Iterator<Item = &MemberStatus> {
 }
 
 /// The advice for one finding: a line for each member that it concerns.
-fn lines(finding: Finding<u64>, cluster: &ClusterStatus, now_s: i64) -> Vec<String> {
+fn lines(finding: Finding<u64>, cluster: &ClusterStatus) -> Vec<String> {
     let member = |id: u64| cluster.members.iter().find(|seen| seen.member.id == id);
     let name = |id: u64| member(id).map_or_else(|| format!("{id:x}"), MemberStatus::name);
     // Membership changes, compaction and clearing an alarm all go through the raft log.
@@ -150,9 +149,12 @@ fn lines(finding: Finding<u64>, cluster: &ClusterStatus, now_s: i64) -> Vec<Stri
         Finding::HistoryShortened => vec![history_shortened(cluster)],
         Finding::QuotaLow(id, usage) => vec![quota(&name(id), usage)],
         Finding::MemoryLow(id, index) => vec![index.advice(&name(id))],
-        Finding::Certificate { member, not_after_s, .. } => {
-            let left = not_after_s.saturating_sub(now_s).div_euclid(DAY_S);
-            vec![format!("a certificate of {} expires in {left} days: renew it", name(member))]
+        Finding::Certificate { member, expiry: Expiry::Expired, .. } => {
+            vec![format!("a certificate of {} has expired: replace it", name(member))]
+        }
+        Finding::Certificate { member, expiry: Expiry::Soon { left_s }, .. } => {
+            let left = duration::span(left_s);
+            vec![format!("a certificate of {} expires in {left}: renew it", name(member))]
         }
         Finding::Promotable(id) => {
             vec![format!("{} is a learner that has caught up: run member promote {id:x}", name(id))]
@@ -486,7 +488,7 @@ mod tests {
     fn most_urgent_advice_comes_first() {
         let away = || Some(Err(timeout_after("Connection refused")));
         let mut late = seen(3, well(1));
-        late.certificate_end_s = Some(5 * DAY_S);
+        late.certificate_end_s = Some(5 * 24 * 3600);
         let members = vec![seen(1, well(9_000)), seen(2, away()), late, seen(4, away())];
         let alarms = vec![AlarmMember { member_id: 1, alarm: AlarmType::Nospace.into() }];
         let advice = advise(&ClusterStatus { members, alarms, ..ClusterStatus::default() }, 0);
@@ -502,6 +504,15 @@ mod tests {
         for (line, begin) in advice.iter().zip(begins) {
             assert!(line.starts_with(begin), "{line}");
         }
+    }
+
+    #[test]
+    fn expired_certificate_is_called_expired() {
+        let mut member = seen(1, well(1));
+        member.certificate_end_s = Some(-1);
+        let advice =
+            advise(&ClusterStatus { members: vec![member], ..ClusterStatus::default() }, 0);
+        assert_eq!(advice, ["a certificate of m1 has expired: replace it"]);
     }
 
     #[test]

@@ -5,7 +5,7 @@ use client::member_version;
 use super::liveness::Liveness;
 use super::poller::{ClusterStatus, MemberStatus};
 use crate::etcdctl::alarm;
-use crate::output::{Align, columns, size};
+use crate::output::{Align, columns, size, time_left};
 
 /// New columns go last, because scripts read this table.
 const TITLES: [&str; 9] =
@@ -91,7 +91,7 @@ fn row(seen: &MemberStatus, facts: &ClusterStatus, now_s: i64) -> [String; 9] {
     } else {
         "follower"
     };
-    let certificate = seen.certificate_end_s.map(|end| format!("{} days", (end - now_s) / DAY_S));
+    let certificate = seen.certificate_end_s.map(|end| time_left(end, now_s));
     [
         name,
         role.to_owned(),

@@ -2,13 +2,11 @@
 
 use std::fmt::{self, Display};
 
+pub use duration::span;
 use time::OffsetDateTime;
 
 /// Units of bytes, each 1024 of the one before.
 const SIZES: [&str; 5] = ["B", "KiB", "MiB", "GiB", "TiB"];
-
-/// Units of time with their seconds, the longest first.
-const SPANS: [(i64, &str); 4] = [(86_400, "day"), (3600, "hour"), (60, "minute"), (1, "second")];
 
 /// A number of bytes: `1.5 GiB`.
 pub fn size(bytes: u64) -> String {
@@ -35,14 +33,6 @@ pub fn rate(each_s: f64) -> String {
     } else {
         format!("{each_s:.0} per second")
     }
-}
-
-/// A longer time in its largest unit: `3 days`. One below zero counts as none.
-pub fn span(seconds: i64) -> String {
-    let unit = SPANS.iter().find(|(length, _)| seconds >= *length);
-    let (length, name) = unit.copied().unwrap_or((1, "second"));
-    let count = seconds.max(0) / length;
-    format!("{count} {name}{}", if count == 1 { "" } else { "s" })
 }
 
 /// A day: `2027-01-15`.
@@ -86,9 +76,6 @@ mod tests {
             [0.99, 1.0, 12.4].map(rate),
             ["Less than 1 per second", "1 per second", "12 per second"]
         );
-        let spans = [-5, 0, 1, 59, 60, 7200, 86_400, 30 * 86_400].map(span);
-        let expected = "0 seconds,0 seconds,1 second,59 seconds,1 minute,2 hours,1 day,30 days";
-        assert_eq!(spans.join(","), expected);
     }
 
     #[test]
