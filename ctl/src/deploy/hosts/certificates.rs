@@ -1,5 +1,6 @@
 //! The files that a member rereads while it runs: certificates, CRLs and seeds.
 
+use std::net::Ipv4Addr;
 use std::time::Duration;
 
 use futures::future::join_all;
@@ -17,7 +18,6 @@ use crate::deploy::tls::host_certificates::{HostRequest, Purpose, Renewal};
 use crate::deploy::tls::host_files::{self, HostFiles};
 use crate::deploy::tls::pki::{Pki, ROOT};
 use crate::model::failure::Failure;
-use crate::process::now_s;
 
 /// A member checks its files every 5 s, and its status takes as long while a peer is down.
 const RELOAD_MAX: Duration = Duration::from_secs(60);
@@ -47,6 +47,18 @@ pub fn held(report: &Report, purpose: Purpose) -> &str {
         Purpose::Server => &report.facts.files.server_cert,
         Purpose::Peer => &report.facts.files.peer_cert,
         Purpose::Backup => &report.facts.files.backup_cert,
+    }
+}
+
+/// Whether the host's server certificate lacks the loopback address, or the next one will.
+pub fn lacks_loopback(deployment: &Deployment, report: &Report) -> Result<bool, Failure> {
+    let loopback = Ipv4Addr::LOCALHOST.to_string();
+    if inspect(held(report, Purpose::Server)).is_ok_and(|cert| !cert.sans.contains(&loopback)) {
+        return Ok(true);
+    }
+    match deployment.existing_pki()? {
+        Some(pki) => Ok(!pki.clients().permits(&loopback)?),
+        None => Ok(false),
     }
 }
 
@@ -82,15 +94,6 @@ pub fn reloadable_files(deployment: &Deployment, report: &Report) -> Result<Host
     let mut files = issue(deployment, report)?;
     files.extend(seeds(deployment, report));
     Ok(files)
-}
-
-/// Whether `other` has a revocation of an unexpired certificate that `own` lacks. Both are [`Pki::revocations`].
-pub fn lacks_revocation(own: &str, other: &str) -> bool {
-    let has_expired = |line: &str| {
-        let Some((_, expiry)) = line.split_once(' ') else { return false };
-        expiry.parse::<i64>().is_ok_and(|expiry_s| expiry_s < now_s())
-    };
-    other.lines().any(|line| !own.contains(line) && !has_expired(line))
 }
 
 /// Records the certificates that the hosts hold, which an earlier release may have issued, for their revocation.
@@ -143,7 +146,7 @@ pub async fn take_newer(deployment: &Deployment, survey: &Survey) -> Result<(), 
                 Some(own) => found.not_before > own.not_before,
                 None => deployment.state.rotation.is_some(),
             };
-            let is_for_slot = found.common_name.as_deref() == Some(slot.common_name);
+            let is_for_slot = found.common_name.is_some_and(|name| slot.has_common_name(&name));
             if is_newer && is_for_slot && slot.ca.accepts(cert) {
                 let [_, key_pem] = report.remote.read_files(purpose.files()).await?;
                 if matches(cert, &key_pem) {

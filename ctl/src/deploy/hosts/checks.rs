@@ -2,18 +2,18 @@
 
 use futures::future::join_all;
 
-use super::certificates::lacks_revocation;
 use super::console::{all_succeeded, failure, refuse_if_any};
 use super::deployment::{CREDENTIALS_FILE, Deployment, KEYS_REMEDY};
 use super::file::NAME;
 use super::remote::DATA;
 use super::remote::admin::{MemberList, Status};
+use super::revocations::{self, lacks_revocation};
 use super::settings::{self, Start};
-use super::state;
 use super::survey::{Report, Survey};
+use super::{situation, state};
 use crate::data::backup::check_run_flags;
 use crate::deploy::tls::host_files::yaml;
-use crate::deploy::tls::{ca_directory, files};
+use crate::deploy::tls::{ca_directory, own_ca};
 use crate::model::failure::Failure;
 use crate::output::size;
 
@@ -92,9 +92,9 @@ pub fn outages(survey: &Survey) -> Vec<String> {
 pub fn check_own_ca(deployment: &Deployment) -> Result<(), Failure> {
     let Some(ca) = &deployment.file.ca else { return Ok(()) };
     let Some(pki) = deployment.existing_pki()? else { return deployment.own_ca().map(drop) };
-    let named = files::read(&deployment.directory.join(&ca.cert))?;
+    let named = own_ca::read_chain(&deployment.directory.join(&ca.cert))?;
     if deployment.state.rotation.is_some()
-        || ca_directory::contains(pki.clients().signing_cert(), &named)
+        || ca_directory::contains(pki.clients().signing_cert(), &named[0])
     {
         return Ok(());
     }
@@ -201,14 +201,18 @@ pub fn check_clock(report: &Report) -> Result<(), Failure> {
     )))
 }
 
-/// An older copy of the certificate directory would let a revoked certificate in again.
+/// An older copy of the certificate directory would let a revoked certificate in again. It cannot take over a revocation
+/// that the hosts' record lacks, such as one of a release before 0.6.
 pub fn check_revocations(deployment: &Deployment, report: &Report) -> Result<(), Failure> {
     if report.is_ours
-        && lacks_revocation(&deployment.pki()?.revocations()?, &report.facts.files.revocations)
+        && lacks_revocation(
+            &revocations::known(deployment, report)?,
+            &report.facts.files.revocations,
+        )
     {
         return Err(report.remote.failure(
-            "it knows of a revocation that this directory tls lacks; use the newest copy of tls and repeat your own \
-             revocations there, or delete /etc/quorate/tls/revoked on the host to undo its revocation",
+            "it knows of a revocation that this directory tls lacks; use the newest copy of tls and cluster.yaml and \
+             repeat your own changes there, or delete /etc/quorate/tls/revoked on the host to undo its revocation",
         ));
     }
     Ok(())
@@ -256,7 +260,7 @@ pub fn check_edits(deployment: &Deployment, report: &Report) -> Result<(), Failu
     let mut lost = edited_settings(deployment, report)?;
     let variables = &report.facts.files.backup_variables;
     if !settings::is_unedited(variables) {
-        let wanted = settings::backup_variables(&deployment.backups(), &deployment.credentials);
+        let wanted = situation::backup_variables(deployment, report)?;
         match settings::parse_variables(variables) {
             Ok(present) => lost.extend(settings::edited_variables(present, &wanted).into_keys()),
             Err(line) => lost.push(format!("line {line} of backup.env")),

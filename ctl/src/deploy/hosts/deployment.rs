@@ -7,6 +7,7 @@ use std::time::Duration;
 use super::checksum::file_checksum;
 use super::console::{ask, failure, warn};
 use super::file::{self, Backups, ClusterFile, Host};
+use super::file_base;
 use super::record::Record;
 use super::remote::Pool;
 use super::remote::package::PackageFields;
@@ -24,8 +25,9 @@ use crate::model::failure::Failure;
 pub const CREDENTIALS_FILE: &str = "backup.env";
 
 /// What to do when the directory lacks the hosts' CAs.
-pub const KEYS_REMEDY: &str = "use the newest copy of tls. If it is lost, quoratectl cluster rotate-ca --lost-keys \
-                               HOST gives the cluster new CAs and keeps all data";
+pub const KEYS_REMEDY: &str = "use the newest copy of tls and cluster.yaml, and repeat your own changes there. If \
+                               tls is lost, quoratectl cluster rotate-ca --lost-keys HOST gives the cluster new CAs \
+                               and keeps all data";
 
 /// A cluster's files on the workstation, and the connections to its hosts. Holds the locks of both.
 pub struct Deployment {
@@ -223,7 +225,11 @@ impl Deployment {
 
     /// Writes the state on the workstation.
     pub fn save(&self) -> Result<(), Failure> {
-        if self.options.is_read_only { Ok(()) } else { self.state.write(&self.tls()) }
+        if self.options.is_read_only {
+            return Ok(());
+        }
+        self.state.write(&self.tls())?;
+        file_base::write(&self.directory, &self.state)
     }
 
     /// Whether the file has a host at this address.

@@ -7,7 +7,7 @@ use super::console::{all_succeeded, failure, say};
 use super::deployment::{Deployment, KEYS_REMEDY, Origin};
 use super::record::{Applied, Freshness, Record};
 use super::survey::{Report, Survey};
-use super::{certificates, file, new_file};
+use super::{certificates, file, file_base, new_file, revocations};
 use crate::deploy::tls::ca_directory;
 use crate::model::failure::Failure;
 
@@ -51,6 +51,7 @@ pub async fn catch_up(deployment: &mut Deployment) -> Result<Survey, Failure> {
             say(&format!("Fetched {} from the hosts.", file::NAME));
             deployment.write_file()?;
         }
+        revocations::merge_ledgers(deployment, &survey).await?;
         certificates::take_newer(deployment, &survey).await?;
     }
     Ok(survey)
@@ -72,8 +73,16 @@ pub fn fetch(deployment: &mut Deployment) -> Result<(), Failure> {
 }
 
 fn check_freshness(deployment: &Deployment, survey: &Survey) -> Result<(), Failure> {
+    let (directory, state) = (&deployment.directory, &deployment.state);
+    let is_file_based_on_state = file_base::is_that_of(directory, state)?;
+    let may_write = !deployment.options.is_read_only && deployment.existing_pki()?.is_some();
+    if may_write && is_file_based_on_state {
+        // A directory of an earlier release needs the note before a refusal makes its operator replace tls.
+        file_base::write(directory, state)?;
+    }
     let Some(record) = &deployment.record else { return check_cas(deployment, survey) };
-    match record.judge(&deployment.state, &wanted(deployment)?)? {
+    match record.judge(state, is_file_based_on_state, &wanted(deployment)?)? {
+        Freshness::Current if may_write => file_base::write(directory, state),
         Freshness::Current => Ok(()),
         Freshness::OlderFiles(undone) => Err(failure(record.refusal(&undone))),
         Freshness::OlderKeys => Err(failure(format!(
@@ -138,15 +147,14 @@ async fn publish(
 ) -> Result<(), Failure> {
     certificates::note_held(deployment, survey);
     deployment.save()?;
-    let mut record = Record { state: deployment.state.clone(), applied };
+    let ledgers = deployment.pki()?.ledgers()?;
+    let mut record = Record { state: deployment.state.clone(), applied, ledgers };
     record.state.applied = Some(record.applied.checksum());
     let is_new = deployment.record.as_ref() != Some(&record);
-    if is_new {
+    if deployment.record.as_ref().is_none_or(|last| last.state != record.state) {
         record.state.generation += 1;
     }
-    let known = survey.ours().filter(|report| deployment.knows(&report.host().member));
-    let outdated = known.filter(|report| report.facts.files.record.as_ref() != Some(&record));
-    let outcomes = join_all(outdated.map(|report| report.remote.write_record(&record))).await;
+    let outcomes = write_record(deployment, survey, &record).await;
     if is_new && !outcomes.iter().any(Result::is_ok) {
         // Before the first installation, no host is ours.
         return all_succeeded(outcomes).map(drop);
@@ -154,4 +162,26 @@ async fn publish(
     deployment.state = record.state.clone();
     deployment.record = Some(record);
     deployment.save()
+}
+
+/// Records the issued and revoked certificates, and nothing else of a run that has failed.
+pub async fn publish_ledgers(deployment: &Deployment, survey: &Survey) -> Result<(), Failure> {
+    let Some(last) = &deployment.record else { return Ok(()) };
+    let record = Record { ledgers: deployment.pki()?.ledgers()?, ..last.clone() };
+    if record == *last {
+        return Ok(());
+    }
+    let outcomes = write_record(deployment, survey, &record).await;
+    if outcomes.iter().any(Result::is_ok) { Ok(()) } else { all_succeeded(outcomes).map(drop) }
+}
+
+/// Returns the outcome of each host that lacked the record.
+async fn write_record(
+    deployment: &Deployment,
+    survey: &Survey,
+    record: &Record,
+) -> Vec<Result<(), Failure>> {
+    let known = survey.ours().filter(|report| deployment.knows(&report.host().member));
+    let outdated = known.filter(|report| report.facts.files.record.as_ref() != Some(record));
+    join_all(outdated.map(|report| report.remote.write_record(record))).await
 }

@@ -7,12 +7,12 @@
 //! | Modules | Job |
 //! |---|---|
 //! | `console`, `deadline`, `checksum` | messages, questions and bounds |
-//! | `file`, `state`, `settings`, `record` | the formats of the files on the workstation and on the hosts |
+//! | `file`, `state`, `settings`, `record`, `etcd_settings` | the formats of the files on the workstation and on the hosts |
 //! | `remote` | one connection to each host, and the typed operations on it |
-//! | `deployment`, `new_file`, `generation` | the workstation's directory, and whether it is current |
+//! | `deployment`, `new_file`, `generation`, `file_base` | the workstation's directory, and whether it is current |
 //! | `survey`, `situation`, `checks`, `store_owner`, `ignored_keys`, `preflight` | observe and refuse |
 //! | `plan`, `stop_rule` | decide, without I/O |
-//! | `steps`, `waits`, `certificates`, `abandoned`, `summary` | execute |
+//! | `steps`, `waits`, `certificates`, `revocations`, `abandoned`, `summary` | execute |
 //! | `up`, `status`, `restore`, `recover`, `rotate_ca`, `lost_keys`, `destroy` | the commands |
 
 mod abandoned;
@@ -23,7 +23,9 @@ mod console;
 mod deadline;
 mod deployment;
 mod destroy;
+mod etcd_settings;
 mod file;
+mod file_base;
 mod generation;
 mod ignored_keys;
 mod lost_keys;
@@ -35,6 +37,7 @@ mod record;
 mod recover;
 mod remote;
 mod restore;
+mod revocations;
 mod rotate_ca;
 mod settings;
 mod situation;

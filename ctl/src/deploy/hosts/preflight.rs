@@ -82,7 +82,7 @@ async fn check(deployment: &Deployment, report: &Report) -> Result<Vec<Backup>, 
     let store = Store { backups: deployment.backups(), variables: deployment.credentials.clone() };
     remote.check_backups(programs, &store.backups).await?;
     let mut found = Vec::new();
-    if !backup_changes(deployment, report).is_empty() {
+    if !backup_changes(deployment, report)?.is_empty() {
         found = remote.list_backups(programs, &store).await?;
     }
     remote.discard_unpacked().await?;

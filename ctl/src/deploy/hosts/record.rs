@@ -11,6 +11,7 @@ use super::file::{self, ClusterFile};
 use super::settings::differences;
 use super::state::State;
 use crate::deploy::tls::host_files::Variables;
+use crate::deploy::tls::pki::Ledgers;
 use crate::model::failure::Failure;
 
 /// The file's name on a host. Only root can read it.
@@ -21,6 +22,10 @@ pub struct Record {
     pub applied: Applied,
     /// Has the generation.
     pub state: State,
+    /// What all copies of the directory have issued and revoked. It changes without a new generation, and each copy
+    /// merges those of all hosts. Empty if a release before 0.6 wrote the record.
+    #[serde(default)]
+    pub ledgers: Ledgers,
 }
 
 /// What the operator has asked for.
@@ -48,12 +53,19 @@ pub enum Freshness {
 }
 
 impl Record {
-    /// Judges a directory that has this state, and asks for `own`.
-    pub fn judge(&self, state: &State, own: &Applied) -> Result<Freshness, Failure> {
-        if state.generation > self.state.generation || state.applied == self.state.applied {
+    /// Judges a directory that has this state, and asks for `own`. Its file is not based on the state if `tls` was replaced.
+    pub fn judge(
+        &self,
+        state: &State,
+        is_file_based_on_state: bool,
+        own: &Applied,
+    ) -> Result<Freshness, Failure> {
+        let is_state_current =
+            state.generation > self.state.generation || state.applied == self.state.applied;
+        if is_state_current && is_file_based_on_state {
             return Ok(Freshness::Current);
         }
-        if own.cas != self.applied.cas {
+        if !is_state_current && own.cas != self.applied.cas {
             return Ok(Freshness::OlderKeys);
         }
         let (applied, wanted) = (self.applied.parsed()?, own.parsed()?);
@@ -125,25 +137,37 @@ mod tests {
         let (file, cas) = (file.to_owned(), "first".to_owned());
         let applied = Applied { file, package: None, credentials: Variables::new(), cas };
         let state = State { generation, applied: Some(applied.checksum()), ..State::default() };
-        Record { applied, state }
+        Record { applied, state, ledgers: Ledgers::default() }
     }
 
     #[test]
     fn the_same_file_is_an_edit_or_an_older_copy_depending_on_its_base() {
         let (old, new) = (record(1, "hosts: [a]"), record(2, "hosts: [a]\nsettings: {quota: 8}"));
         let undone = Freshness::OlderFiles(vec!["quota: 8 -> unset".to_owned()]);
-        assert_eq!(new.judge(&new.state, &old.applied).unwrap(), Freshness::Current);
-        assert_eq!(new.judge(&old.state, &old.applied).unwrap(), undone);
-        assert_eq!(new.judge(&State::default(), &old.applied).unwrap(), undone, "a copy of 0.4");
+        assert_eq!(new.judge(&new.state, true, &old.applied).unwrap(), Freshness::Current);
+        assert_eq!(new.judge(&old.state, true, &old.applied).unwrap(), undone);
+        assert_eq!(
+            new.judge(&State::default(), true, &old.applied).unwrap(),
+            undone,
+            "a copy of 0.4"
+        );
         let forked = record(2, "hosts: [a]");
-        assert_eq!(new.judge(&forked.state, &forked.applied).unwrap(), undone);
-        assert_eq!(old.judge(&new.state, &new.applied).unwrap(), Freshness::Current);
+        assert_eq!(new.judge(&forked.state, true, &forked.applied).unwrap(), undone);
+        assert_eq!(old.judge(&new.state, true, &new.applied).unwrap(), Freshness::Current);
+    }
+
+    #[test]
+    fn older_file_beside_the_newest_tls_is_no_edit() {
+        let (old, new) = (record(1, "hosts: [a]"), record(2, "hosts: [a]\nsettings: {quota: 8}"));
+        let undone = Freshness::OlderFiles(vec!["quota: 8 -> unset".to_owned()]);
+        assert_eq!(new.judge(&new.state, false, &old.applied).unwrap(), undone);
+        assert_eq!(new.judge(&new.state, false, &new.applied).unwrap(), Freshness::Current);
     }
 
     #[test]
     fn older_copy_catches_up_only_with_equal_content() {
         let (copy, hosts) = (record(1, "hosts: [b, me@a] # Mine."), record(2, "hosts: [a, b]"));
-        let judge = |own: Applied| hosts.judge(&copy.state, &own).unwrap();
+        let judge = |own: Applied| hosts.judge(&copy.state, true, &own).unwrap();
         let own = || copy.applied.clone();
         assert_eq!(judge(own()), Freshness::Current);
         assert_eq!(judge(Applied { cas: "second".into(), ..own() }), Freshness::OlderKeys);

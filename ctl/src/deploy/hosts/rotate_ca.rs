@@ -3,11 +3,12 @@
 //! Applications need the new CA before the members present its certificates, and new certificates before the members
 //! drop the old CA. Both fit into one pause, so the rotation has two halves.
 
-use super::certificates::{distribute, distribute_trust};
+use super::certificates::{distribute, distribute_trust, lacks_loopback};
 use super::checks::{self, Etcd};
 use super::console::{failure, say};
 use super::deployment::Deployment;
 use super::generation::{publish_file, publish_state};
+use super::situation::backup_changes;
 use super::state::Rotation;
 use super::survey::Survey;
 use super::up::{self, Restart};
@@ -57,6 +58,13 @@ pub async fn finish(deployment: &mut Deployment, survey: &Survey) -> Result<(), 
         return Err(failure(format!(
             "{label} is not in cluster.yaml; run quoratectl cluster up first"
         )));
+    }
+    for report in survey.ours() {
+        if lacks_loopback(deployment, report)? && !backup_changes(deployment, report)?.is_empty() {
+            return Err(report.remote.failure(
+                "the new CA does not permit 127.0.0.1, which its backup service uses; run quoratectl cluster up first",
+            ));
+        }
     }
     let risk = "applications that still have the old ca.pem or an old certificate are locked out";
     deployment.confirm(&[risk.to_owned()]).await?;

@@ -75,8 +75,8 @@ pub fn backup_variables(backups: &Backups, credentials: &Variables) -> Variables
 }
 
 /// The text of `backup.env`.
-pub fn backup_file(backups: &Backups, credentials: &Variables) -> String {
-    with_checksum(&host_files::environment_file(&backup_variables(backups, credentials)))
+pub fn backup_file(variables: &Variables) -> String {
+    with_checksum(&host_files::environment_file(variables))
 }
 
 fn with_checksum(body: &str) -> String {

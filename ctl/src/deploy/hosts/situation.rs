@@ -7,9 +7,13 @@ use super::plan::{HostSituation, Phase, Role, SIZE_MAX, Situation};
 use super::remote::admin::{MemberList, MemberState};
 use super::settings::{self, Start};
 use super::survey::{Report, Survey};
+use crate::deploy::tls::host_files::Variables;
+use crate::deploy::tls::member::CLIENT_PORT;
 use crate::model::failure::Failure;
 
 const RETENTION: &str = "auto-compaction-retention";
+
+const ENDPOINTS: &str = "ETCDCTL_ENDPOINTS";
 
 const NOT_IN_SERVICE: &str = "a service that is stopped or disabled";
 
@@ -42,7 +46,7 @@ pub fn observe(deployment: &Deployment, survey: &Survey) -> Result<Situation, Fa
             changes: member_changes(deployment, report),
             lacks_files: !certificates::is_current(deployment, report)?
                 || !report.facts.files.has_all(&certificates::seeds(deployment, report)),
-            backup_changes: backup_changes(deployment, report),
+            backup_changes: backup_changes(deployment, report)?,
         });
     }
     Ok(situation)
@@ -138,12 +142,13 @@ pub fn member_changes(deployment: &Deployment, report: &Report) -> Vec<String> {
 }
 
 /// Why the backup service must be restarted. Shows no credentials.
-pub fn backup_changes(deployment: &Deployment, report: &Report) -> Vec<String> {
-    let (backups, files) = (deployment.backups(), &report.facts.files);
-    let wanted = settings::backup_variables(&backups, &deployment.credentials);
+pub fn backup_changes(deployment: &Deployment, report: &Report) -> Result<Vec<String>, Failure> {
+    let (wanted, files) = (backup_variables(deployment, report)?, &report.facts.files);
     let mut changes = Vec::new();
     if let Ok(present) = settings::parse_variables(&files.backup_variables) {
-        for (name, key) in [("STORE", "backup.to"), ("BACKUP_FLAGS", "backup.flags")] {
+        for (name, key) in
+            [("STORE", "backup.to"), ("BACKUP_FLAGS", "backup.flags"), (ENDPOINTS, "the endpoint")]
+        {
             if let Some(old) = present.get(name)
                 && *old != wanted[name]
             {
@@ -154,10 +159,19 @@ pub fn backup_changes(deployment: &Deployment, report: &Report) -> Vec<String> {
     if changes.is_empty() && !report.facts.backup_service.is_in_service() {
         changes.push(NOT_IN_SERVICE.to_owned());
     }
-    let has_credentials = files.root_cert.is_empty()
-        && files.backup_variables == settings::backup_file(&backups, &deployment.credentials);
+    let has_credentials =
+        files.root_cert.is_empty() && files.backup_variables == settings::backup_file(&wanted);
     if changes.is_empty() && !has_credentials {
         changes.push("new credentials".to_owned());
     }
-    changes
+    Ok(changes)
+}
+
+/// The variables of the host's backup service. It connects over loopback, unless name constraints forbid that SAN.
+pub fn backup_variables(deployment: &Deployment, report: &Report) -> Result<Variables, Failure> {
+    let mut variables = settings::backup_variables(&deployment.backups(), &deployment.credentials);
+    if certificates::lacks_loopback(deployment, report)? {
+        variables.insert(ENDPOINTS.to_owned(), report.host().member.url(CLIENT_PORT));
+    }
+    Ok(variables)
 }

@@ -12,10 +12,10 @@ use super::deployment::Deployment;
 use super::file::{Host, NAME};
 use super::remote::admin::{LastBackup, MemberList, Status};
 use super::survey::{Report, Survey};
-use super::{abandoned, certificates, checks, generation, situation, summary};
+use super::{abandoned, certificates, checks, generation, revocations, situation, summary};
 use crate::deploy::tls::host_certificates::Purpose;
 use crate::model::failure::Failure;
-use crate::output::{Align, Format, Printer, columns, duration, size};
+use crate::output::{Align, Format, Printer, columns, duration, size, time_left};
 use crate::process::now_s;
 
 const TITLES: [&str; 8] =
@@ -23,8 +23,6 @@ const TITLES: [&str; 8] =
 
 /// With less free space, a member shortens its raft log.
 const LOW_SPACE_BYTES: u64 = 256 << 20;
-
-const DAY_S: i64 = 24 * 3600;
 
 /// The command's output.
 #[derive(Default, Serialize)]
@@ -67,7 +65,7 @@ pub async fn run(deployment: &mut Deployment, printer: &mut Printer) -> Result<(
     overview.problems.extend(checks::outages(&survey));
     overview.check_cluster(deployment, &survey);
     for report in survey.wanted() {
-        overview.check_host(deployment, report)?;
+        overview.check_host(deployment, &survey, report)?;
     }
     overview.check_directory(deployment)?;
     if printer.format == Format::Json {
@@ -150,7 +148,12 @@ impl Overview {
         }
     }
 
-    fn check_host(&mut self, deployment: &Deployment, report: &Report) -> Result<(), Failure> {
+    fn check_host(
+        &mut self,
+        deployment: &Deployment,
+        survey: &Survey,
+        report: &Report,
+    ) -> Result<(), Failure> {
         let (host, facts) = (report.host(), &report.facts);
         self.add_failure(checks::check_owner(deployment, report));
         self.add_failure(checks::check_clock(report));
@@ -178,17 +181,18 @@ impl Overview {
             return Ok(());
         }
         let mut changes = situation::member_changes(deployment, report);
-        changes.extend(situation::backup_changes(deployment, report));
+        changes.extend(situation::backup_changes(deployment, report)?);
         changes.dedup();
         if !changes.is_empty() {
             self.notes.push(format!("{host} awaits cluster up for {}", changes.join("; ")));
         }
-        self.check_certificates(deployment, report)
+        self.check_certificates(deployment, survey, report)
     }
 
     fn check_certificates(
         &mut self,
         deployment: &Deployment,
+        survey: &Survey,
         report: &Report,
     ) -> Result<(), Failure> {
         let (host, files) = (report.host(), &report.facts.files);
@@ -198,7 +202,9 @@ impl Overview {
         {
             self.add(format!("{host}: {problem}"));
         }
-        if certificates::lacks_revocation(&files.revocations, &deployment.pki()?.revocations()?) {
+        let mut revoked = revocations::known(deployment, report)?;
+        revoked.extend(survey.ours().map(|other| other.facts.files.revocations.as_str()));
+        if revocations::lacks_revocation(&files.revocations, &revoked) {
             self.add(format!("{host} may accept a revoked certificate; run quoratectl cluster up"));
         } else if !certificates::is_current(deployment, report)? {
             self.notes.push(format!("{host} awaits cluster up for its certificates"));
@@ -235,7 +241,9 @@ impl Overview {
     fn check_expiry(&mut self, what: &str, expiry_s: i64, command: &str) {
         let when = match ExpiryStage::at(expiry_s, now_s()) {
             ExpiryStage::Fine => return,
-            ExpiryStage::Month | ExpiryStage::Week => format!("expires in {}", days_left(expiry_s)),
+            ExpiryStage::Month | ExpiryStage::Week => {
+                format!("expires in {}", time_left(expiry_s, now_s()))
+            }
             ExpiryStage::Expired => "has expired".to_owned(),
         };
         self.add(format!("{what} {when}; run quoratectl {command}"));
@@ -292,7 +300,7 @@ impl HostRow {
             self.service.clone(),
             self.backup_service.clone(),
             self.free_bytes.map(size),
-            self.certificates_expire_s.map(days_left),
+            self.certificates_expire_s.map(|expiry_s| time_left(expiry_s, now_s())),
         ];
         cells.extend(optional.map(|cell| cell.unwrap_or_else(|| "-".to_owned())));
         cells
@@ -302,8 +310,4 @@ impl HostRow {
 fn first_expiry_s(report: &Report) -> Option<i64> {
     let held = Purpose::ALL.map(|purpose| inspect(certificates::held(report, purpose)));
     held.into_iter().flatten().map(|cert| cert.not_after).min()
-}
-
-fn days_left(expiry_s: i64) -> String {
-    format!("{} days", (expiry_s - now_s()).div_euclid(DAY_S))
 }

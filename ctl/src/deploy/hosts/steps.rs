@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use super::certificates;
 use super::deadline::Deadline;
 use super::deployment::Deployment;
 use super::file::Host;
@@ -13,6 +12,7 @@ use super::remote::admin::{MemberList, Removal, Status};
 use super::settings::{self, Start};
 use super::survey::{Report, Survey};
 use super::waits::{self, Goal};
+use super::{certificates, situation};
 use crate::deploy::tls::pki::ROOT;
 use crate::model::failure::Failure;
 
@@ -58,9 +58,10 @@ impl<'a> Executor<'a> {
             }
             Step::AwaitQuorum => waits::for_quorum(&self.survey.remotes()).await.map(drop),
             Step::StartBackups(host, _) => {
-                let backups = self.deployment.backups();
-                let variables = settings::backup_file(&backups, &self.deployment.credentials);
-                self.report(host).remote.start_backups(&backups, &variables).await
+                let report = self.report(host);
+                let text =
+                    settings::backup_file(&situation::backup_variables(self.deployment, report)?);
+                report.remote.start_backups(&self.deployment.backups(), &text).await
             }
             Step::Remove(departing) => self.remove(departing).await,
         }

@@ -1,16 +1,15 @@
 //! `cluster up` and `cluster restart`: survey, plan and execute, until the hosts match the file.
 
-use futures::future::join_all;
-
 use super::checks::{self, Etcd};
-use super::console::{all_succeeded, failure, say, warn};
+use super::console::{failure, say, warn};
 use super::deployment::{Deployment, Origin};
 use super::file::NAME;
 use super::plan::{Phase, Plan, Step, plan};
 use super::steps::Executor;
 use super::survey::Survey;
 use super::{
-    abandoned, certificates, generation, ignored_keys, preflight, situation, store_owner, summary,
+    abandoned, certificates, generation, ignored_keys, preflight, revocations, situation,
+    store_owner, summary,
 };
 use crate::model::failure::Failure;
 
@@ -50,7 +49,7 @@ pub async fn run(
 ) -> Result<(), Failure> {
     let outcome = Box::pin(converge(deployment, &mut survey, restart)).await;
     if outcome.is_err()
-        && let Err(error) = distribute_revocations(deployment, &survey).await
+        && let Err(error) = revocations::distribute(deployment, &survey).await
     {
         warn(&[format!("a host may still accept a revoked certificate: {error}")]);
     }
@@ -177,6 +176,9 @@ async fn update_only_certificates(
         Ok(()) => lines.push("The other hosts have the current certificates and CRLs.".to_owned()),
         Err(error) => lines.push(error.to_string()),
     }
+    if let Err(error) = generation::publish_ledgers(deployment, survey).await {
+        lines.push(error.to_string());
+    }
     lines.push(
         "Nothing else was changed. Run quoratectl cluster up again after the repair".to_owned(),
     );
@@ -198,21 +200,4 @@ async fn update_certificates(deployment: &Deployment, survey: &Survey) -> Result
     say("Updating the certificates and CRLs, without a restart");
     certificates::record_held(deployment, survey)?;
     certificates::distribute(deployment, survey).await
-}
-
-/// Whatever has stopped a run must not keep a leaked key valid.
-async fn distribute_revocations(deployment: &Deployment, survey: &Survey) -> Result<(), Failure> {
-    let Some(pki) = deployment.existing_pki()? else { return Ok(()) };
-    let (revocations, mut updates) = (pki.revocations()?, Vec::new());
-    for report in survey.ours() {
-        if certificates::lacks_revocation(&report.facts.files.revocations, &revocations) {
-            checks::check_revocations(deployment, report)?;
-            if report.is_wanted && !pki.peers()?.accepts(&report.facts.files.peer_cert) {
-                // A member that stays needs its new certificate before its peers reject the old one.
-                certificates::update(deployment, report).await?;
-            }
-            updates.push(certificates::copy_crls(&pki, report));
-        }
-    }
-    all_succeeded(join_all(updates).await).map(drop)
 }

@@ -25,6 +25,14 @@ pub fn read(path: &Path) -> Result<String, Failure> {
     bounded::text::read(path, BYTES_MAX).map_err(|error| failed("read", path, &error))
 }
 
+/// The content of a file that may be binary.
+///
+/// # Errors
+/// When the file is missing, unreadable or too large.
+pub fn read_bytes(path: &Path) -> Result<Vec<u8>, Failure> {
+    bounded::read_file(path, BYTES_MAX).map_err(|error| failed("read", path, &error))
+}
+
 /// The text of a file, or `None` if it is missing.
 ///
 /// # Errors

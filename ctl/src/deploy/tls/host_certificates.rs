@@ -8,7 +8,7 @@ use super::ca_directory::{CaDirectory, covers};
 use super::host_files::HostFiles;
 use super::member::Member;
 use super::pki::{BACKUP_COMMON_NAME, Pki, backup_name};
-use super::{files, with_loopback};
+use super::{files, own_ca, with_loopback, without_loopback};
 use crate::model::failure::Failure;
 use crate::process::now_s;
 
@@ -47,6 +47,13 @@ pub struct Slot<'a> {
     pub common_name: &'a str,
 }
 
+impl Slot<'_> {
+    /// Whether a certificate with this common name belongs here.
+    pub fn has_common_name(&self, name: &str) -> bool {
+        name == self.common_name || name == own_ca::undotted(self.common_name)
+    }
+}
+
 impl Purpose {
     pub const ALL: [Self; 3] = [Self::Server, Self::Peer, Self::Backup];
 
@@ -83,7 +90,8 @@ impl<'a> HostRequest<'a> {
     fn is_met(&self, purpose: Purpose, slot: &Slot<'_>) -> bool {
         let Some(found) = slot.ca.trusted(&slot.name) else { return false };
         let sans = self.sans(purpose);
-        if !covers(&found.sans, &sans) {
+        let needed = without_loopback(&sans);
+        if !covers(&found.sans, &needed) {
             return false;
         }
         if purpose == Purpose::Server && self.server_names.is_some() && !covers(&sans, &found.sans)
@@ -92,7 +100,7 @@ impl<'a> HostRequest<'a> {
         }
         match self.renewal {
             Renewal::Always => false,
-            Renewal::WhenDue => slot.ca.is_current(&slot.name, &sans, self.days),
+            Renewal::WhenDue => slot.ca.is_current(&slot.name, &needed, self.days),
             Renewal::InLastWeek => ExpiryStage::at(found.not_after, now_s()) < ExpiryStage::Week,
         }
     }

@@ -5,7 +5,7 @@ mod cluster;
 pub mod files;
 pub mod host_certificates;
 pub mod host_files;
-mod ledger;
+pub mod ledger;
 pub mod member;
 pub mod own_ca;
 pub mod pki;
@@ -22,7 +22,7 @@ use crate::session::context::Context;
 use ca_directory::CaDirectory;
 use pki::Pki;
 
-/// The SANs added to every member certificate.
+/// The SANs added to every member certificate, if the CA permits them.
 const LOOPBACK_SANS: [&str; 2] = ["localhost", "127.0.0.1"];
 
 /// The subcommands of `tls`.
@@ -176,7 +176,10 @@ fn member(context: &mut Context, command: &NewMember) -> Result<(), Failure> {
 
 fn revoke(context: &mut Context, Revoke { name, place }: &Revoke) -> Result<(), Failure> {
     match Pki::open(&place.dir)?.revoke(name)? {
-        0 => Err(Failure::Other(format!("{name:?} has no valid certificate (see tls list)"))),
+        0 => Err(Failure::Other(format!(
+            "{name:?} has no valid certificate (see tls list); if another copy of the directory has issued one, run \
+             cluster up first"
+        ))),
         count => Ok(context.printer.line(&format!(
             "revoked the certificates of {name:?} ({count}); they work until the members have the new CRLs: run \
              cluster up, or copy crl.pem and peer/crl.pem to the hosts"
@@ -187,6 +190,11 @@ fn revoke(context: &mut Context, Revoke { name, place }: &Revoke) -> Result<(), 
 /// The SANs of a member on these hosts.
 fn with_loopback(hosts: &[impl AsRef<str>]) -> Vec<String> {
     hosts.iter().map(AsRef::as_ref).chain(LOOPBACK_SANS).map(str::to_owned).collect()
+}
+
+/// The SANs that a member's certificate cannot do without.
+fn without_loopback(sans: &[String]) -> Vec<String> {
+    sans.iter().filter(|san| !LOOPBACK_SANS.contains(&san.as_str())).cloned().collect()
 }
 
 fn client(context: &mut Context, new: &New) -> Result<(), Failure> {

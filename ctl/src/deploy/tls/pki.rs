@@ -6,8 +6,11 @@
 
 use std::path::{Path, PathBuf};
 
-use super::ca_directory::{CaDirectory, Files, NewCa};
+use serde::{Deserialize, Serialize};
+
+use super::ca_directory::{CHAIN_DIRECTORY, CaDirectory, Files, INHERITED_CRL_FILE, NewCa};
 use super::files::{self, PUBLIC};
+use super::ledger::{Certificates, ISSUED_DIRECTORY, REVOKED_DIRECTORY, Records};
 use crate::model::failure::Failure;
 use crate::process::now_s;
 
@@ -24,6 +27,10 @@ const PEER_CA_NAME: &str = "quoratectl peers";
 /// The lines of [`Pki::revocations`] from a lost directory.
 const INHERITED_FILE: &str = "revoked.inherited";
 
+/// What [`Pki::erase`] keeps for the next cluster with the same organisation's CA.
+pub const RECORD_FILES: [&str; 5] =
+    [ISSUED_DIRECTORY, REVOKED_DIRECTORY, CHAIN_DIRECTORY, INHERITED_FILE, INHERITED_CRL_FILE];
+
 /// The CAs in one `--dir`.
 pub struct Pki {
     directory: PathBuf,
@@ -32,12 +39,26 @@ pub struct Pki {
     peers: Option<CaDirectory>,
 }
 
+/// The records of both CAs.
+#[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
+pub struct Ledgers {
+    pub clients: Records,
+    pub peers: Records,
+}
+
 /// A member's certificates.
 pub struct MemberFiles {
     /// The certificate for the client port.
     pub server: Files,
     /// The certificate for the peer port; `None` when the directory has no peer CA.
     pub peer: Option<Files>,
+}
+
+impl Ledgers {
+    /// As [`Pki::revocations`].
+    pub fn revocations(&self) -> String {
+        revocation_lines(&self.clients.revoked) + &revocation_lines(&self.peers.revoked)
+    }
 }
 
 impl Pki {
@@ -110,9 +131,21 @@ impl Pki {
     /// # Errors
     /// When the records cannot be read.
     pub fn revocations(&self) -> Result<String, Failure> {
-        let all = [self.clients.ledger().revoked()?, self.peers()?.ledger().revoked()?].concat();
-        let lines = all.iter().map(|found| format!("{} {}\n", found.serial, found.not_after));
-        Ok(lines.chain(files::read_if_present(&self.directory.join(INHERITED_FILE))?).collect())
+        let mut lines = revocation_lines(&self.clients.ledger().revoked()?);
+        lines += &revocation_lines(&self.peers()?.ledger().revoked()?);
+        lines.extend(files::read_if_present(&self.directory.join(INHERITED_FILE))?);
+        Ok(lines)
+    }
+
+    /// The records of both CAs.
+    ///
+    /// # Errors
+    /// When the records cannot be read.
+    pub fn ledgers(&self) -> Result<Ledgers, Failure> {
+        Ok(Ledgers {
+            clients: self.clients.ledger().records()?,
+            peers: self.peers()?.ledger().records()?,
+        })
     }
 
     /// Keeps the [`Self::revocations`] of a lost directory.
@@ -140,14 +173,21 @@ impl Pki {
         self.clients.add_ca_for_clients(&own_or_generated(None)?)
     }
 
-    /// Deletes both CAs, and all that `tls` commands have written.
+    /// Deletes both CAs, and all that `tls` commands have written. An organisation's CA stays valid, so its members'
+    /// certificates are revoked, and its [`RECORD_FILES`] are kept.
     ///
     /// # Errors
     /// When a file cannot be deleted.
     pub fn erase(self) -> Result<(), Failure> {
         files::remove_directory(&self.directory.join("hosts"))?;
         files::remove(&self.directory.join("root.env"))?;
-        files::remove(&self.directory.join(INHERITED_FILE))?;
+        if self.clients.has_own_ca() {
+            for member in self.peers()?.names()? {
+                self.revoke(&member)?;
+            }
+        } else {
+            files::remove(&self.directory.join(INHERITED_FILE))?;
+        }
         self.clients.erase()?;
         files::remove_directory(&self.directory.join(PEER_DIRECTORY))
     }
@@ -199,6 +239,10 @@ impl Pki {
         }
         Ok(all)
     }
+}
+
+fn revocation_lines(revoked: &Certificates) -> String {
+    revoked.iter().map(|(serial, lifetime)| format!("{serial} {}\n", lifetime.expiry_s)).collect()
 }
 
 fn own_or_generated(own: Option<NewCa>) -> Result<NewCa, Failure> {

@@ -55,6 +55,30 @@ step_older_copy_does_not_undo_a_rotation() {
     changes_nothing refuses 'newest copy of tls' cluster up --dir before-rotation --yes
 }
 
+step_newest_tls_does_not_make_an_older_file_current() {
+    set_key settings '{quota-backend-bytes: 8589934592, max-txn-ops: 256}'
+    cluster up
+    rm -r before-rotation/tls
+    cp -a tls before-rotation
+    changes_nothing refuses 'max-txn-ops: 256 -> unset' cluster up --dir before-rotation --yes
+}
+
+step_revocation_covers_the_renewals_of_other_copies() {
+    quoratectl tls client leaked
+    copy_directory job
+    copy_directory late-job
+    (cd job && quoratectl tls renew --all && cluster up)
+    (cd late-job && quoratectl tls renew --all)
+    cp late-job/tls/leaked.* late-job
+    quoratectl tls revoke leaked
+    cluster up
+    rejects_key 1 job/tls/leaked
+    cluster up --dir late-job
+    rejects_key 1 late-job/leaked
+    cluster up
+    prints 'Nothing to change' cluster up --dir late-job
+}
+
 step_two_workstations_exclude_each_other() {
     local first
     copy_directory colleague

@@ -77,6 +77,8 @@ step_set_up_logs_in_once() {
     cluster up
     sort logins | diff - <(printf '%s\n' 10.0.0.{1,2,3})
     add_application
+    # Records the application's certificate on the hosts, which a declined run would do otherwise.
+    cluster up
     start_writer
     no_write_failed
 }

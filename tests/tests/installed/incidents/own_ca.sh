@@ -3,8 +3,8 @@
 
 # new_ca NAME FLAG...
 new_ca() {
-    openssl req -x509 -newkey rsa:2048 -nodes -days 3650 -subj "/O=Example/CN=$1" -keyout "$1.key" -out "$1.pem" \
-        -addext keyUsage=critical,keyCertSign,cRLSign "${@:2}" 2>/dev/null
+    openssl req -x509 -newkey rsa:2048 -nodes -days 3650 -subj "/DC=com/DC=example/CN=$1" -keyout "$1.key" -out "$1.pem" \
+        -addext keyUsage=critical,keyCertSign "${@:2}" 2>/dev/null
 }
 
 # connect_as NAME: as a client that trusts only the organisation's root CA.
@@ -14,7 +14,7 @@ connect_as() {
 }
 
 step_own_ca_signs_the_certificates() {
-    new_ca company
+    new_ca company -addext 'nameConstraints=critical,permitted;DNS:example.com,permitted;IP:10.0.0.0/255.0.0.0'
     new_ca team -CA company.pem -CAkey company.key
     cat company.pem >>team.pem
     printf '%s\n' 'hosts: [10.0.0.1]' "package: $QUORATE_TEST_PACKAGE" 'certificate-names: [etcd.example.com]' \
@@ -73,4 +73,10 @@ step_destroy_keeps_the_organisations_key() {
     cluster destroy --no-backup --yes
     if grep -rl 'PRIVATE KEY' tls || compgen -G 'last-backup-*'; then fail "a key or a backup is left"; fi
     test -s team.key
+}
+
+step_revocation_outlives_the_cluster() {
+    cluster up
+    connect_as etcd.example.com
+    rejects_key 1 app/app
 }

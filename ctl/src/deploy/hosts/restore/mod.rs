@@ -21,7 +21,7 @@ use super::steps::Executor;
 use super::survey::{Report, Survey};
 use super::up::{self, Restart};
 use super::waits::{self, Goal};
-use super::{generation, ignored_keys, preflight, store_owner};
+use super::{generation, ignored_keys, preflight, revocations, store_owner};
 use crate::model::failure::Failure;
 pub use source::Source;
 
@@ -98,6 +98,7 @@ async fn begin(executor: &mut Executor<'_>, source: &Source) -> Result<(), Failu
     // The snapshot of a restore that has not begun is about to be replaced.
     executor.deployment.state.restore.take_if(|pending| !pending.is_cleared);
     let mut risks = prepare(executor.deployment, survey).await?;
+    risks.extend(revocations::revival_risk(executor.deployment)?);
     for report in endangered_stores(survey) {
         report.remote.pause_backups().await?;
     }

@@ -10,12 +10,14 @@ use std::path::{Path, PathBuf};
 
 use tls::ExpiryStage;
 use tls::make::{
-    Authority, Inspected, Pair, Request, Usage, Validity, inspect, matches, verify_chain,
+    Authority, Inspected, Pair, Request, Usage, Validity, inspect, matches, permits, verify_chain,
 };
 
 use super::files::{self, PUBLIC};
-use super::ledger::Ledger;
+use super::ledger::{self, Ledger, Records};
+use super::own_ca;
 use crate::model::failure::{Failure, without_errno};
+use crate::output::time_left;
 pub use rotation::NewCa;
 
 const CA_FILE_STEM: &str = "ca";
@@ -28,14 +30,12 @@ const NEXT_KEY_FILE: &str = "ca.key.next";
 const CLIENT_KEY_FILE: &str = "ca.key.clients";
 
 /// The CRLs of CAs whose keys and records were lost. `crl.pem` repeats them.
-const INHERITED_CRL_FILE: &str = "crl.inherited";
+pub(super) const INHERITED_CRL_FILE: &str = "crl.inherited";
 
 /// Holds the chain of an organisation's CA, named after the CA's public key.
-const CHAIN_DIRECTORY: &str = "chains";
+pub(super) const CHAIN_DIRECTORY: &str = "chains";
 
 const CA_VALIDITY_YEARS: u32 = 10;
-
-const DAY_S: i64 = 24 * 3600;
 
 /// A CA and the directory that holds its files.
 pub struct CaDirectory {
@@ -107,7 +107,7 @@ impl CaDirectory {
     /// Issues a certificate as `name`.pem, replacing any of that name. With `hosts` it is a member's, else a client's.
     ///
     /// # Errors
-    /// When `name` is not usable as a file name, or a host is not a valid SAN.
+    /// When `name` is not usable as a file name, or the CA cannot issue a certificate for a host.
     pub fn issue(
         &self,
         name: &str,
@@ -115,19 +115,19 @@ impl CaDirectory {
         hosts: &[String],
         days: u32,
     ) -> Result<Files, Failure> {
-        let request = Request {
+        let signer = self.signer(hosts);
+        let chain = self.chain(signer)?;
+        let mut request = Request {
             common_name: common_name.to_owned(),
             sans: hosts.to_vec(),
             usage: if hosts.is_empty() { Usage::Client } else { Usage::Both },
             validity: Validity::days(self.now_s, days),
         };
-        let signer = self.signer(hosts);
-        let mut pair = signer.issue(&request).map_err(other)?;
-        if let Some(chain) =
-            files::read_if_present(&chain_path(&self.directory, signer.cert_pem())?)?
-        {
-            pair.cert_pem += &chain;
-        }
+        own_ca::fit_constraints(&mut request, chain.as_deref().unwrap_or(signer.cert_pem()));
+        let cannot =
+            |error| Failure::Other(format!("cannot issue a certificate for {name}: {error}"));
+        let mut pair = signer.issue(&request).map_err(cannot)?;
+        pair.cert_pem.extend(chain);
         self.store(name, &pair)
     }
 
@@ -182,6 +182,20 @@ impl CaDirectory {
         self.authority.cert_pem()
     }
 
+    /// Whether the name constraints of the signing CA and of its issuers permit this SAN.
+    ///
+    /// # Errors
+    /// When the CA's chain cannot be read.
+    pub fn permits(&self, san: &str) -> Result<bool, Failure> {
+        let chain = self.chain(&self.authority)?;
+        Ok(permits(chain.as_deref().unwrap_or(self.signing_cert()), san))
+    }
+
+    /// The certificates of an organisation's CA and of its issuers.
+    fn chain(&self, ca: &Authority) -> Result<Option<String>, Failure> {
+        files::read_if_present(&chain_path(&self.directory, ca.cert_pem())?)
+    }
+
     /// The CA that signs a certificate with these SANs.
     fn signer(&self, sans: &[String]) -> &Authority {
         match &self.client_authority {
@@ -230,12 +244,47 @@ impl CaDirectory {
     /// # Errors
     /// When the record cannot be read, or the CRL cannot be written.
     pub fn write_crl(&self) -> Result<(), Failure> {
+        files::replace(&self.crl_path(), &self.new_crl()?, PUBLIC)
+    }
+
+    /// Keeps or takes `crl` if it matches the record, and else writes a new CRL. No two CRLs have the same text, so
+    /// copies of the directory would otherwise replace each other's on the hosts forever.
+    ///
+    /// # Errors
+    /// As [`Self::write_crl`].
+    pub fn prefer_crl(&self, crl: &str) -> Result<(), Failure> {
+        let (new, present) = (self.new_crl()?, files::read_if_present(&self.crl_path())?);
+        let mut candidates = std::iter::once(crl).chain(present.as_deref());
+        let chosen = candidates.find(|text| tls::revoke_the_same(text, &new)).unwrap_or(&new);
+        if present.as_deref() == Some(chosen) {
+            return Ok(());
+        }
+        files::replace(&self.crl_path(), chosen, PUBLIC)
+    }
+
+    fn new_crl(&self) -> Result<String, Failure> {
         let revoked = self.ledger().revoked()?;
-        let serials: Vec<&str> = revoked.iter().map(|found| found.serial.as_str()).collect();
+        let serials = Vec::from_iter(revoked.keys().map(String::as_str));
         let validity = Validity::years(self.now_s, CA_VALIDITY_YEARS);
         let mut list = self.authority.revocation_list(&serials, validity).map_err(other)?;
         list.extend(files::read_if_present(&self.directory.join(INHERITED_CRL_FILE))?);
-        files::replace(&self.crl_path(), &list, PUBLIC)
+        Ok(list)
+    }
+
+    /// Runs [`Ledger::merge`], and deletes the revoked pairs, which a renewal would revive. Leaves the CRL to the caller.
+    ///
+    /// # Errors
+    /// As [`Ledger::merge`].
+    pub fn merge(&self, records: &Records) -> Result<Vec<String>, Failure> {
+        let missed = self.ledger().merge(records)?;
+        for name in self.names()? {
+            let (cert, key) = paths(&self.directory, &name);
+            if self.ledger().is_revoked(&read(&cert)?) {
+                files::remove(&key)?;
+                files::remove(&cert)?;
+            }
+        }
+        Ok(missed)
     }
 
     /// Renews the certificates that are due, or all if `all` is set. Returns their names.
@@ -246,7 +295,13 @@ impl CaDirectory {
         self.issue_again(days, |_, found| all || is_due(validity(found), self.now_s))
     }
 
-    /// Deletes the CAs, their records, and the certificates and keys that they have issued. Other files stay.
+    /// Whether the directory has used an organisation's CA, whose certificates outlive the directory's keys.
+    pub fn has_own_ca(&self) -> bool {
+        self.directory.join(CHAIN_DIRECTORY).exists()
+    }
+
+    /// Deletes the CAs, and the certificates and keys that they have issued. Also deletes the records, unless
+    /// [`Self::has_own_ca`]. Other files stay.
     ///
     /// # Errors
     /// When a file cannot be deleted.
@@ -258,9 +313,11 @@ impl CaDirectory {
                 files::remove(&cert)?;
             }
         }
-        self.ledger().erase()?;
-        files::remove_directory(&self.directory.join(CHAIN_DIRECTORY))?;
-        for file in [NEXT_KEY_FILE, CLIENT_KEY_FILE, INHERITED_CRL_FILE] {
+        if !self.has_own_ca() {
+            self.ledger().erase()?;
+            files::remove(&self.directory.join(INHERITED_CRL_FILE))?;
+        }
+        for file in [NEXT_KEY_FILE, CLIENT_KEY_FILE] {
             files::remove(&self.directory.join(file))?;
         }
         let (cert, key) = paths(&self.directory, CA_FILE_STEM);
@@ -275,10 +332,13 @@ impl CaDirectory {
         let names = std::iter::once(CA_FILE_STEM.to_owned()).chain(self.names()?);
         let lines = names.map(|name| {
             let found = inspect(&read(&paths(&self.directory, &name).0)?).map_err(other)?;
-            let left = (found.not_after - self.now_s).div_euclid(DAY_S);
+            let mut left = time_left(found.not_after, self.now_s);
+            if found.not_after >= self.now_s {
+                left += " left";
+            }
             let hosts = found.sans.join(", ");
             let hosts = if hosts.is_empty() { hosts } else { format!(", for {hosts}") };
-            Ok(format!("{name}: {left} days left{hosts}"))
+            Ok(format!("{name}: {left}{hosts}"))
         });
         lines.collect()
     }
@@ -293,7 +353,15 @@ impl CaDirectory {
             let cert = read(&paths(&self.directory, &name).0)?;
             let found = inspect(&cert).map_err(other)?;
             if is_chosen(&cert, &found) {
-                self.issue(&name, found.common_name.as_ref().unwrap_or(&name), &found.sans, days)?;
+                let issued_s = self.ledger().issued_s(&name, &found)?;
+                let new = self.issue(
+                    &name,
+                    found.common_name.as_ref().unwrap_or(&name),
+                    &found.sans,
+                    days,
+                )?;
+                let renewed = inspect(&read(Path::new(&new.cert))?).map_err(other)?;
+                self.ledger().record_renewal(&name, &renewed, issued_s)?;
                 issued.push(name);
             }
         }
@@ -302,8 +370,7 @@ impl CaDirectory {
 
     /// Checks `name`, and records its present certificate, which an earlier release may have issued. Returns its paths.
     fn record_present(&self, name: &str) -> Result<(PathBuf, PathBuf), Failure> {
-        let is_reserved = [CA_FILE_STEM, CRL_FILE_STEM, ""].contains(&name);
-        if is_reserved || name.starts_with('.') || name.contains('/') {
+        if [CA_FILE_STEM, CRL_FILE_STEM].contains(&name) || !ledger::is_file_name(name) {
             let text = format!("{name:?} is not a valid certificate name: choose another");
             return Err(Failure::Arguments(text));
         }
@@ -401,6 +468,7 @@ mod tests {
     use super::*;
 
     const NOW_S: i64 = 1_800_000_000;
+    const DAY_S: i64 = 24 * 3600;
 
     #[test]
     fn a_certificate_is_due_with_a_third_of_its_validity_or_30_days_left() {
@@ -427,6 +495,8 @@ mod tests {
         assert_eq!(list[2], "root: 100 days left");
         let later = CaDirectory::open(&path, NOW_S + 1).unwrap();
         assert_eq!(later.list().unwrap()[2], "root: 99 days left");
+        let too_late = CaDirectory::open(&path, NOW_S + 101 * DAY_S).unwrap();
+        assert_eq!(too_late.list().unwrap()[2], "root: expired");
     }
 
     #[test]
@@ -443,7 +513,8 @@ mod tests {
         );
         assert!(!ca.is_current("app", &[], 100) && ca.is_current("other", &[], 100));
         let later = CaDirectory::open(directory.path(), NOW_S + 41 * DAY_S).unwrap();
-        assert_eq!(later.ledger().revoked().unwrap(), [inspect(&second).unwrap()]);
+        let revoked = Vec::from_iter(later.ledger().revoked().unwrap().into_keys());
+        assert_eq!(revoked, [inspect(&second).unwrap().serial]);
         assert!(ca.revoke("../other").is_err());
     }
 
