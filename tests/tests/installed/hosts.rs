@@ -173,6 +173,12 @@ async fn hosts_are_restored_onto_new_hosts_from_a_bucket() {
     lab.try_run(&has_new_timeline).unwrap_err();
     lab.run("quoratectl cluster up --take-over-store");
     lab.until(&has_new_timeline).await;
+
+    // The printed command needs no variable of the shell, and resumes the backups to the bucket.
+    lab.run("prints 'brings the data back' cluster destroy --yes");
+    lab.run(r#"eval "$(sed -n 's/ brings the data back//p' ~/output) --yes""#);
+    assert_eq!(lab.run("as_root get --prefix app/"), "app/1\nx\n");
+    lab.run("on 2 grep STORE=s3://backups/prod /etc/quorate/backup.env");
 }
 
 /// Each run is killed in a step chosen by a fixed sequence, at a point within that step that the machine's load decides.
@@ -299,7 +305,7 @@ async fn hosts_are_protected_from_ordinary_mistakes() {
     lab.refuses("quoratectl cluster up", "would be lost: log-level");
     lab.run("quoratectl cluster up --discard-host-edits");
     lab.run("mkdir stale; cp -a cluster.yaml tls target stale; quoratectl tls client lost; quoratectl tls revoke lost; quoratectl cluster up");
-    lab.refuses("quoratectl cluster up --dir stale", "newest copy of tls");
+    assert!(lab.run("quoratectl cluster up --dir stale").contains("Nothing to change"));
     lab.refuses("mkdir other; quoratectl cluster up 10.0.0.1 --dir other", "other CAs");
     lab.run("no_write_failed");
 }

@@ -8,11 +8,15 @@ use futures::future::join_all;
 
 use super::console::{all_succeeded, failure, refuse_if_any, say};
 use super::deployment::{CREDENTIALS_FILE, Deployment};
-use super::remote::SPARE_BYTES;
+use super::file::{Backups, ClusterFile};
+use super::remote::{ETC, SPARE_BYTES};
 use super::survey::{Report, Survey};
-use super::{abandoned, checks, state};
+use super::{abandoned, checks, file_base, state, waits};
 use crate::deploy::tls::files::{self, PRIVATE, failed};
+use crate::deploy::tls::host_files::{LOCAL_STORE, Variables, shell_word};
+use crate::deploy::tls::pki::RECORD_FILES;
 use crate::model::failure::Failure;
+use crate::process::Interrupt;
 
 pub async fn run(
     deployment: &mut Deployment,
@@ -33,15 +37,16 @@ pub async fn run(
     }
     deployment.confirm(&risks(deployment, survey, source.is_some())).await?;
     abandoned::stop_returned(deployment, survey).await?;
+    let mut interrupt = Interrupt::new()?;
     if let Some(source) = source {
-        save_last_backup(deployment, survey, source).await?;
+        save_last_backup(deployment, survey, source, &mut interrupt).await?;
     }
     deployment.state.is_destroying = true;
     deployment.save()?;
-    all_succeeded(join_all(survey.ours().map(|report| report.remote.switch_off())).await)?;
-    for report in survey.ours() {
-        say(&format!("{}: delete the data, the local backups and the keys", report.host()));
-        report.remote.erase(&deployment.file.backup).await?;
+    if let Err(error) = unless_interrupted(&mut interrupt, erase_hosts(deployment, survey)).await {
+        return Err(failure(format!(
+            "{error}\nThe cluster is partly erased; run quoratectl cluster destroy again"
+        )));
     }
     erase_keys(deployment)?;
     say(
@@ -97,10 +102,21 @@ fn risks(deployment: &Deployment, survey: &Survey, has_backup: bool) -> Vec<Stri
             departing.label
         ));
     }
+    for path in named_host_files(&deployment.file, &deployment.credentials) {
+        risks.push(format!("{path} is deleted on the hosts, and a restore needs it; keep a copy"));
+    }
     for host in &deployment.state.abandoned {
         risks.push(format!("{host} may keep the data of an earlier cluster; erase it"));
     }
     risks
+}
+
+/// The operator's files in the hosts' `/etc/quorate` that the settings, the backup flags or the credentials name.
+fn named_host_files<'a>(file: &'a ClusterFile, credentials: &'a Variables) -> Vec<&'a str> {
+    let settings = file.settings.values().filter_map(|value| value.as_str());
+    let backups = file.backup.flags.iter().chain(credentials.values()).map(String::as_str);
+    let words = settings.chain(backups).flat_map(|value| value.split(['=', ',']));
+    words.filter(|word| Path::new(word).starts_with(ETC)).collect()
 }
 
 /// A serving member with disk space for a snapshot, preferably the leader. Without a quorum, a stopped member may have
@@ -124,11 +140,13 @@ fn backup_source(survey: &Survey) -> Result<&Report, Failure> {
     }
 }
 
-/// The other members stop first, so that no write is acknowledged after the snapshot. After a failure they start again.
+/// The other members stop first, so that no write is acknowledged after the snapshot. After a failure or Ctrl-C they
+/// start again.
 async fn save_last_backup(
-    deployment: &Deployment,
+    deployment: &mut Deployment,
     survey: &Survey,
     source: &Report,
+    interrupt: &mut Interrupt,
 ) -> Result<(), Failure> {
     let time = chrono::Utc::now().format("%Y%m%dT%H%M%SZ");
     let path = deployment.directory.join(format!("last-backup-{time}.db"));
@@ -136,22 +154,64 @@ async fn save_last_backup(
     let others = survey.ours().filter(|report| report.host() != source.host());
     let running = Vec::from_iter(others.filter(|report| !report.facts.member.is_stopped()));
     say(&format!("Saving a last backup from {}", source.host()));
-    if let Err(error) = stop_and_download(&running, source, &partial).await {
+    let save = async {
+        stop_and_download(&running, source, &partial).await?;
+        linux::files::rename(&partial, &path).map_err(|error| failed("write", &path, &error))
+    };
+    if let Err(error) = unless_interrupted(interrupt, save).await {
         let _ = files::remove(&partial);
-        let starts = join_all(running.iter().map(|report| report.remote.start_member())).await;
-        return Err(failure(match all_succeeded(starts) {
-            Ok(_) => format!("{error}\nNothing was deleted, and the members were started again"),
+        return Err(failure(match start_again(deployment, source, &running).await {
+            Ok(()) => format!("{error}\nNothing was deleted, and the members were started again"),
             Err(other) => {
                 format!("{error}\n{other}\nNothing was deleted; run quoratectl cluster up")
             }
         }));
     }
-    linux::files::rename(&partial, &path).map_err(|error| failed("write", &path, &error))?;
-    say(&format!(
-        "  quoratectl cluster restore --snapshot {} brings the data back",
-        path.display()
-    ));
+    let command = restore_command(&deployment.directory, &path, &deployment.backups());
+    say(&format!("  {command} brings the data back"));
     Ok(())
+}
+
+async fn unless_interrupted(
+    interrupt: &mut Interrupt,
+    work: impl Future<Output = Result<(), Failure>>,
+) -> Result<(), Failure> {
+    tokio::select! {
+        biased;
+        () = interrupt.received() => Err(failure("interrupted")),
+        outcome = work => outcome,
+    }
+}
+
+/// Logs in again, because Ctrl-C also terminates ssh.
+async fn start_again(
+    deployment: &mut Deployment,
+    source: &Report,
+    stopped: &[&Report],
+) -> Result<(), Failure> {
+    say("Starting the members again");
+    let hosts = Vec::from_iter(stopped.iter().chain([&source]).map(|report| report.host().clone()));
+    deployment.pool.reconnect(&hosts).await?;
+    let pool = &deployment.pool;
+    let starts =
+        stopped.iter().map(async |report| pool.remote(report.host())?.start_member().await);
+    all_succeeded(join_all(starts).await)?;
+    let source = pool.remote(source.host())?;
+    waits::for_quorum(std::slice::from_ref(&source)).await?;
+    source.discard_snapshot().await
+}
+
+/// The command that sets the destroyed cluster up again, with its backups in the same store.
+fn restore_command(directory: &Path, snapshot: &Path, backups: &Backups) -> String {
+    let quoted = |path: &Path| shell_word(&path.to_string_lossy());
+    let mut command = format!("quoratectl cluster restore --snapshot {}", quoted(snapshot));
+    if directory != Path::new(".") {
+        command += &format!(" --dir {}", quoted(directory));
+    }
+    if backups.to != LOCAL_STORE {
+        command += " --take-over-store";
+    }
+    command
 }
 
 async fn stop_and_download(
@@ -184,21 +244,62 @@ async fn stop_and_download(
     file.sync_all().map_err(unwritable)
 }
 
-/// Files of the operator stay: one of them may be the only key of encrypted backups.
+async fn erase_hosts(deployment: &Deployment, survey: &Survey) -> Result<(), Failure> {
+    all_succeeded(join_all(survey.ours().map(|report| report.remote.switch_off())).await)?;
+    for report in survey.ours() {
+        say(&format!("{}: delete the data, the local backups and the keys", report.host()));
+        report.remote.erase(&deployment.file.backup).await?;
+    }
+    Ok(())
+}
+
+/// Files of the operator stay: one of them may be the only key of encrypted backups. The credentials stay as long as
+/// the store that they open.
 fn erase_keys(deployment: &Deployment) -> Result<(), Failure> {
     let tls = deployment.tls();
-    files::remove(&tls.join(CREDENTIALS_FILE))?;
     deployment.pki()?.erase()?;
     files::remove(&tls.join(state::NAME))?;
+    file_base::erase(&deployment.directory)?;
     if std::fs::remove_dir(&tls).is_err() {
         let unreadable = |error| failed("read", &tls, &error);
         for entry in std::fs::read_dir(&tls).map_err(unreadable)? {
             let path = entry.map_err(unreadable)?.path();
-            say(&format!(
-                "Note: {} is kept, because quoratectl has not written it",
-                path.display()
-            ));
+            let reason = if path.ends_with(CREDENTIALS_FILE) {
+                "a restore needs the backup store's credentials"
+            } else if RECORD_FILES.iter().any(|name| path.ends_with(name)) {
+                "a restore with your CA needs the record of issued and revoked certificates"
+            } else {
+                "quoratectl has not written it"
+            };
+            say(&format!("Note: {} is kept, because {reason}", path.display()));
         }
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn restore_command_names_the_directory_and_takes_the_store_back() {
+        let plain = restore_command(Path::new("."), Path::new("./a.db"), &Backups::default());
+        assert_eq!(plain, "quoratectl cluster restore --snapshot './a.db'");
+        let bucket = Backups { to: "s3://bucket".to_owned(), flags: Vec::new() };
+        assert_eq!(
+            restore_command(Path::new("my prod"), Path::new("my prod/a.db"), &bucket),
+            "quoratectl cluster restore --snapshot 'my prod/a.db' --dir 'my prod' --take-over-store"
+        );
+    }
+
+    #[test]
+    fn files_that_a_restore_needs_on_the_hosts_are_named() {
+        let text = "hosts: [a]\nbackup: {flags: [--encrypt-to=/etc/quorate/age.pub]}\n\
+                    settings: {auth-token: 'jwt,priv-key=/etc/quorate/jwt.key,pub-key=/etc/jwt.pub'}";
+        let credentials = [("AWS_CA_BUNDLE".to_owned(), "/etc/quorate/s3.pem".to_owned())].into();
+        assert_eq!(
+            named_host_files(&ClusterFile::parse(text).unwrap(), &credentials),
+            ["/etc/quorate/jwt.key", "/etc/quorate/age.pub", "/etc/quorate/s3.pem"]
+        );
+    }
 }

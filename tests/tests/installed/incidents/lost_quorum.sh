@@ -10,6 +10,30 @@ step_destroy_refuses_while_an_unlisted_member_serves() {
     with_key hosts '[10.0.0.1, 10.0.0.2]' changes_nothing refuses '10.0.0.3 serves with the keys' cluster destroy --yes
 }
 
+step_ctrl_c_in_destroy_starts_the_members_again() {
+    local host pid
+    # A member that does not stop keeps the command in its last backup.
+    for host in 1 2 3; do
+        on "$host" 'mkdir /run/systemd/system/quorate.service.d; touch /run/hold
+            printf "[Service]\nExecStopPost=+/bin/sh -c \"while test -e /run/hold; do sleep 0.1; done\"\n" \
+                >/run/systemd/system/quorate.service.d/hold.conf; systemctl daemon-reload'
+    done
+    setsid env --default-signal=INT quoratectl cluster destroy --yes &>~/output &
+    pid=$!
+    eventually is_a_member_stopping
+    kill -INT -- "-$pid"
+    for host in 1 2 3; do on "$host" 'rm -r /run/hold /run/systemd/system/quorate.service.d; systemctl daemon-reload'; done
+    if wait "$pid"; then fail "destroy was not interrupted"; fi
+    printed 'the members were started again'
+    if compgen -G 'last-backup-*'; then fail "a partial backup is left"; fi
+    for host in 1 2 3; do eventually as_app app "$host" get app/a; done
+}
+
+is_a_member_stopping() {
+    local host
+    for host in 1 2 3; do on "$host" systemctl show -p ActiveState quorate; done | grep deactivating
+}
+
 # Host 2 has the last backup before the time, and host 1 has the newest of all.
 step_restore_compares_the_backups_of_all_hosts() {
     local host time revision
