@@ -8,6 +8,22 @@ use crate::installed::lab::{Lab, missing_hosts};
 
 const NEW_HOSTS: [&str; 3] = ["10.0.0.11", "10.0.0.12", "10.0.0.13"];
 
+/// Creates a CA and the client `app`, and restarts etcd with them.
+const WITH_MTLS_AND_LIMITS: &str = r#"
+new() { openssl req -x509 -newkey rsa:2048 -nodes -days 3650 -subj "/CN=$1" -keyout "$1.key" -out "$1.pem" "${@:2}" 2>/dev/null; }
+signed=(-CA etcd-ca.pem -CAkey etcd-ca.key -addext basicConstraints=CA:false)
+new etcd-ca; cp etcd-ca.pem ca.pem; new app "${signed[@]}"
+new server "${signed[@]}" -addext subjectAltName=IP:10.0.0.1,IP:10.0.0.2,IP:10.0.0.3
+for host in 1 2 3; do
+    scp ca.pem server.pem server.key "root@10.0.0.$host:/etc/"
+    flags='--cert-file /etc/server.pem --key-file /etc/server.key --trusted-ca-file /etc/ca.pem --client-cert-auth'
+    on "$host" "chown etcd /etc/server.key
+        sed -i -e '/CLIENT_URLS/s/http:/https:/g' -e 's|^ExecStart=.*|& $flags --max-txn-ops 1024 --log-level info|' \
+            /usr/lib/systemd/system/etcd.service
+        systemctl daemon-reload; systemctl restart --no-block etcd"
+done
+"#;
+
 pub fn add(suite: &mut Suite) {
     let no_etcd = || {
         let is_missing = Server::references().is_empty() || etcdctl().is_none();
@@ -16,7 +32,8 @@ pub fn add(suite: &mut Suite) {
     cases!(
         suite.case(missing_hosts().or_else(no_etcd)),
         guide_for_migration_runs_as_printed,
-        guide_for_the_hosts_of_etcd_runs_as_printed
+        guide_for_the_hosts_of_etcd_runs_as_printed,
+        guide_for_the_ca_of_etcd_keeps_its_clients_and_limits
     );
 }
 
@@ -46,6 +63,24 @@ async fn guide_for_the_hosts_of_etcd_runs_as_printed() {
             "sudo ls /var/lib/etcd/default/member/wal; ! sudo systemctl is-enabled etcd",
         );
     }
+    assert_has(&lab.run("quoratectl cluster up"), &["Nothing to change"]);
+}
+
+async fn guide_for_the_ca_of_etcd_keeps_its_clients_and_limits() {
+    let (script, lab) =
+        (Recipes::of("CA of etcd").take("Keep etcd's CA"), Lab::start(&HOSTS).await);
+    let etcd = Server::references()[0].path.clone();
+    lab.run(&format!("{TOOLS}; start-etcd {} {}", etcd.display(), HOSTS.join(" ")));
+    lab.run(WITH_MTLS_AND_LIMITS);
+    let client = "as_app . 1 --command-timeout 30s";
+    let large_txn = format!("{{ echo; seq -f 'put t/%g x' 200; echo; echo; }} | {client} txn");
+    lab.run(&format!("eventually {client} put app/greeting hello; {large_txn}"));
+
+    lab.run("cp target/release-archive/*.deb quorate.deb");
+    let output = lab.run(&script);
+    assert_has(&output, &["keep their certificates", "max-txn-ops: 1024", "not kept: log-level;"]);
+    assert_eq!(lab.run(&format!("{client} get app/greeting")), GREETING);
+    lab.run(&large_txn);
     assert_has(&lab.run("quoratectl cluster up"), &["Nothing to change"]);
 }
 

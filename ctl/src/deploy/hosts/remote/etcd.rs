@@ -6,6 +6,7 @@ use super::command::Command;
 use super::services::systemctl;
 use super::{DATA, Remote, SPARE_BYTES};
 use crate::deploy::hosts::console::say;
+use crate::deploy::hosts::etcd_settings::EtcdSettings;
 use crate::deploy::tls::member::PEER_PORT;
 use crate::model::failure::Failure;
 use crate::output::failure_report::FORMAT_VARIABLE;
@@ -16,6 +17,14 @@ pub(super) const ETCD_UNIT: &str = "etcd.service";
 const COPY: &str = "/var/lib/quorate-cluster/etcd";
 /// The converted data directory.
 const IMPORTED: &str = "/var/lib/quorate/import";
+
+/// An etcd member that runs.
+pub struct RunningEtcd {
+    pub files: EtcdFiles,
+    pub settings: EtcdSettings,
+    /// The CA certificates with which etcd verifies its clients; empty without mTLS.
+    pub client_cas: String,
+}
 
 /// The directories of an etcd member.
 #[derive(Debug, PartialEq, Eq)]
@@ -75,8 +84,8 @@ impl EtcdLog {
 }
 
 impl Remote {
-    /// Finds the files of the running etcd, and checks that there is disk space to convert them.
-    pub async fn find_etcd(&self) -> Result<EtcdFiles, Failure> {
+    /// Finds the running etcd, and checks that there is disk space to convert its files.
+    pub async fn find_etcd(&self) -> Result<RunningEtcd, Failure> {
         let shown =
             self.run(systemctl(&["show", "--property=MainPID", "--value", ETCD_UNIT])).await?;
         let process: u32 = self.parse("etcd's process ID", &shown)?;
@@ -96,7 +105,29 @@ impl Remote {
         }
         self.check_space(COPY, bytes + SPARE_BYTES, "a copy of etcd's files").await?;
         self.check_space(DATA, bytes / 4 * 9 + SPARE_BYTES, "the import").await?;
-        Ok(files)
+        let settings = self.etcd_settings(process).await?;
+        let mut client_cas = String::new();
+        if let Some(path) = settings.path("trusted-ca-file").or(settings.path("ca-file")) {
+            client_cas = self.read_as_process(process, path).await?;
+        }
+        Ok(RunningEtcd { files, settings, client_cas })
+    }
+
+    async fn etcd_settings(&self, process: u32) -> Result<EtcdSettings, Failure> {
+        // The relay cannot carry the NULs that separate the items.
+        let lines_of =
+            |name| Command::new(&["sed", r"s/\x00/\n/g", &format!("/proc/{process}/{name}")]);
+        let arguments = self.run(lines_of("cmdline")).await?;
+        let settings = EtcdSettings::of_process(&arguments, &self.run(lines_of("environ")).await?);
+        let Some(path) = settings.path("config-file") else { return Ok(settings) };
+        EtcdSettings::of_file(&self.read_as_process(process, path).await?)
+            .map_err(|error| self.failure(format!("cannot parse etcd's {path}: {error}")))
+    }
+
+    /// Reads a file in the process's mount namespace and working directory.
+    async fn read_as_process(&self, process: u32, path: &str) -> Result<String, Failure> {
+        let start = if path.starts_with('/') { "root" } else { "cwd/" };
+        self.run(Command::new(&["cat", &format!("/proc/{process}/{start}{path}")])).await
     }
 
     pub async fn etcd_database_bytes(&self, files: &EtcdFiles) -> Result<u64, Failure> {

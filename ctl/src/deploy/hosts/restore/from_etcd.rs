@@ -8,16 +8,19 @@ use futures::future::join_all;
 use super::{confirm_and_install, prepare};
 use crate::deploy::hosts::console::{all_succeeded, failure, say};
 use crate::deploy::hosts::deployment::Deployment;
-use crate::deploy::hosts::file::Host;
+use crate::deploy::hosts::etcd_settings::{self, EtcdSettings, QUOTA};
+use crate::deploy::hosts::file::{self, ClusterFile, Host, NAME};
 use crate::deploy::hosts::remote::Remote;
-use crate::deploy::hosts::remote::etcd::{EtcdFiles, EtcdLog};
+use crate::deploy::hosts::remote::etcd::{EtcdLog, RunningEtcd};
 use crate::deploy::hosts::state::PendingRestore;
 use crate::deploy::hosts::steps::Executor;
 use crate::deploy::hosts::survey::Survey;
+use crate::deploy::tls::ca_directory;
+use crate::deploy::tls::files::{self, PUBLIC};
+use crate::deploy::tls::host_files::yaml;
 use crate::model::failure::Failure;
 use crate::output::size;
 
-const QUOTA: &str = "quota-backend-bytes";
 const DEFAULT_QUOTA_BYTES: u64 = 2 << 30;
 
 /// Asks, stops etcd, and leaves its data on one host, as a restore that only has to start the members.
@@ -30,16 +33,7 @@ pub async fn begin(executor: &mut Executor<'_>) -> Result<(), Failure> {
     }
     let mut members = Vec::new();
     for report in survey.wanted().filter(|report| !report.facts.etcd_service.is_off()) {
-        let files = report.remote.find_etcd().await?;
-        let bytes = report.remote.etcd_database_bytes(&files).await?;
-        if bytes > DEFAULT_QUOTA_BYTES && !executor.deployment.file.settings.contains_key(QUOTA) {
-            executor.deployment.write_file()?;
-            return Err(report.remote.failure(format!(
-                "etcd's database has {}, more than the default quota; put {QUOTA} into the settings of cluster.yaml",
-                size(bytes)
-            )));
-        }
-        members.push((&report.remote, files));
+        members.push((&report.remote, report.remote.find_etcd().await?));
     }
     if members.is_empty() {
         return Err(failure(
@@ -47,11 +41,21 @@ pub async fn begin(executor: &mut Executor<'_>) -> Result<(), Failure> {
         ));
     }
     let hosts = Vec::from_iter(members.iter().map(|(remote, _)| remote.host.clone()));
+    let settings = Vec::from_iter(members.iter().map(|(_, etcd)| &etcd.settings));
+    let effect = effect_on_clients(executor.deployment, &members)?;
+    executor.deployment.write_file()?;
+    inherit_settings(executor.deployment, &settings)?;
+    check_quota(executor.deployment, &members).await?;
     let mut risks = prepare(executor.deployment, survey).await?;
-    risks.push(format!(
-        "etcd is stopped and disabled on {}; its clients then need a certificate from quoratectl tls client",
-        Vec::from_iter(hosts.iter().map(ToString::to_string)).join(", ")
-    ));
+    let names = Vec::from_iter(hosts.iter().map(ToString::to_string)).join(", ");
+    risks.push(format!("etcd is stopped and disabled on {names}; {effect}"));
+    let dropped = etcd_settings::dropped(&settings, &executor.deployment.file.settings);
+    if !dropped.is_empty() {
+        risks.push(format!(
+            "these settings of etcd are not kept: {}; see settings in {NAME}",
+            Vec::from_iter(dropped).join(", ")
+        ));
+    }
     confirm_and_install(executor, &risks).await?;
 
     let deployment = &mut *executor.deployment;
@@ -65,6 +69,73 @@ pub async fn begin(executor: &mut Executor<'_>) -> Result<(), Failure> {
         }
         Err(error) => Err(roll_back(deployment, &error.to_string()).await),
     }
+}
+
+/// What etcd's clients need afterwards. Fails if the new cluster would accept certificates that etcd rejects.
+fn effect_on_clients(
+    deployment: &Deployment,
+    members: &[(&Remote, RunningEtcd)],
+) -> Result<&'static str, Failure> {
+    let own_ca = match deployment.existing_pki()? {
+        Some(pki) => pki.clients().signing_cert().to_owned(),
+        None => deployment.own_ca()?.map(|ca| ca.pair.cert_pem).unwrap_or_default(),
+    };
+    let mut keeps_ca = true;
+    for (remote, etcd) in members {
+        if !ca_directory::contains(&etcd.client_cas, &own_ca) {
+            keeps_ca = false;
+        } else if let Some(filter) = etcd.settings.certificate_filter() {
+            return Err(remote.failure(format!(
+                "the new cluster would accept the certificates that etcd rejects with {filter}; use another ca in \
+                 {NAME}, or none"
+            )));
+        }
+    }
+    if !keeps_ca {
+        return Ok("its clients then need a certificate from quoratectl tls client");
+    }
+    if deployment.file.authentication {
+        return Ok("its clients then need a user, unless cluster.yaml has authentication: false");
+    }
+    Ok("its clients keep their certificates")
+}
+
+/// Writes etcd's limits and timeouts into `cluster.yaml`, unless that file has its own.
+fn inherit_settings(deployment: &mut Deployment, etcd: &[&EtcdSettings]) -> Result<(), Failure> {
+    let added = etcd_settings::inherited(etcd, &deployment.file.settings)?;
+    if added.is_empty() {
+        return Ok(());
+    }
+    let lines = yaml(&added).trim_end().replace('\n', "\n  ");
+    let Some(text) = file::with_settings(&deployment.text, &added) else {
+        return Err(failure(format!(
+            "{NAME} lacks settings of etcd; add these to its settings:\n  {lines}"
+        )));
+    };
+    files::replace(&deployment.directory.join(NAME), &text, PUBLIC)?;
+    deployment.file = ClusterFile::parse(&text)?;
+    deployment.text = text;
+    say(&format!("{NAME} gets these settings from etcd:\n  {lines}"));
+    Ok(())
+}
+
+async fn check_quota(
+    deployment: &Deployment,
+    members: &[(&Remote, RunningEtcd)],
+) -> Result<(), Failure> {
+    if deployment.file.settings.contains_key(QUOTA) {
+        return Ok(());
+    }
+    for (remote, etcd) in members {
+        let bytes = remote.etcd_database_bytes(&etcd.files).await?;
+        if bytes > DEFAULT_QUOTA_BYTES {
+            return Err(remote.failure(format!(
+                "etcd's database has {}, more than the default quota; put {QUOTA} into the settings of {NAME}",
+                size(bytes)
+            )));
+        }
+    }
+    Ok(())
 }
 
 /// Fails if a takeover was interrupted, after starting etcd again.
@@ -95,15 +166,15 @@ pub async fn discard_outdated(deployment: &mut Deployment, survey: &Survey) -> R
 }
 
 /// Returns the host that has the imported data.
-async fn import(members: &[(&Remote, EtcdFiles)]) -> Result<Host, Failure> {
+async fn import(members: &[(&Remote, RunningEtcd)]) -> Result<Host, Failure> {
     say("Stopping etcd");
     all_succeeded(join_all(members.iter().map(|(remote, _)| remote.stop_etcd())).await)?;
     say("Importing etcd's data");
-    let imports = members.iter().map(|(remote, files)| remote.import_etcd(files));
-    let (source, files) = &members[newest(&all_succeeded(join_all(imports).await)?)?];
+    let imports = members.iter().map(|(remote, etcd)| remote.import_etcd(&etcd.files));
+    let (source, etcd) = &members[newest(&all_succeeded(join_all(imports).await)?)?];
     source.commit_import().await?;
     all_succeeded(join_all(members.iter().map(|(remote, _)| remote.discard_import())).await)?;
-    say(&format!("  etcd's own files stay on the hosts, such as {}", files.snap));
+    say(&format!("  etcd's own files stay on the hosts, such as {}", etcd.files.snap));
     Ok(source.host.clone())
 }
 
