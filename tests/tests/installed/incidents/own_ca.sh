@@ -76,6 +76,7 @@ step_destroy_keeps_the_organisations_key() {
 }
 
 step_revocation_outlives_the_cluster() {
+    free_disk 1
     cluster up
     connect_as etcd.example.com
     rejects_key 1 app/app
