@@ -35,6 +35,12 @@ fn main() -> ExitCode {
     if let Ok(Request::Start(config)) = &mut request {
         agent::process::user::drop_root(config);
     }
+    let opens_data =
+        matches!(request, Ok(Request::Start(_) | Request::Check(_) | Request::Recover(..)));
+    if opens_data && let Err(error) = storage::prepare_sqlite() {
+        complain(error);
+        return ExitCode::FAILURE;
+    }
     match request {
         Ok(Request::Print(text)) => print(&text),
         Ok(Request::Version) => print(&agent::config::version(COMMIT)),

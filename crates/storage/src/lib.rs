@@ -38,8 +38,8 @@ mod snapshot;
 
 pub use backend::{
     Backend, BackendError, BackendOptions, Batch, Batching, BulkRow, CommitObserver,
-    DatabaseBuilder, DatabaseMetadata, FailureObserver, FlushDone, Health, RemovalPermit, RowHold,
-    StoredState, WriterProgress,
+    DatabaseBuilder, DatabaseMetadata, FailureObserver, FlushDone, ForeignSqlite, Health,
+    RemovalPermit, RowHold, StoredState, WriterProgress, prepare_sqlite,
 };
 pub use data_dir::{
     ARCHIVES_KEPT, ArchivedMember, BootRecord, DataDir, DataDirError, DiskSpace, Identity,

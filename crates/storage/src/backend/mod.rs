@@ -32,6 +32,7 @@ pub use error::BackendError;
 pub use handle::Backend;
 pub use handle::stored::StoredState;
 pub use schema::rows::BulkRow;
+pub use sqlite::{ForeignSqlite, prepare_sqlite};
 pub use state::holds::{RemovalPermit, RowHold};
 pub use state::options::{BackendOptions, CommitObserver, FailureObserver};
 pub use state::pending::{Batch, Batching, FlushDone};

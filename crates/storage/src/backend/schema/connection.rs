@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::time::Duration;
 
-use rusqlite::{Connection, OpenFlags};
+use rusqlite::{Connection, OpenFlags, ffi};
 
 use super::digest::Baseline;
 use super::names::{FORMAT_VERSION, FORMAT_WITH_LIMITS};
@@ -50,7 +50,12 @@ const AUTH_TABLES: &str = "
 ";
 
 fn connect(path: &Path, flags: OpenFlags) -> rusqlite::Result<Connection> {
-    sqlite::install();
+    sqlite::prepare_sqlite().map_err(|refusal| {
+        rusqlite::Error::SqliteFailure(
+            ffi::Error::new(ffi::SQLITE_MISUSE),
+            Some(refusal.to_string()),
+        )
+    })?;
     let flags = flags | OpenFlags::SQLITE_OPEN_NO_MUTEX;
     let connection = Connection::open_with_flags_and_vfs(path, flags, FILE_SYSTEM)?;
     connection.busy_timeout(BUSY_TIMEOUT)?;

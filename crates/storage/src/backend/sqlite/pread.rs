@@ -27,15 +27,17 @@ thread_local! {
     static FAILURE: Cell<Option<Errno>> = const { Cell::new(None) };
 }
 
+/// Returns whether SQLite now uses the wrapper.
+///
 /// # Safety
 /// As for [`replace`].
-pub(super) unsafe fn install() {
+pub(super) unsafe fn install() -> bool {
     // SAFETY: the entry `pread` has the type `Pread`, because SQLite is always built with 64-bit offsets.
     unsafe {
         replace(c"pread", |original| {
             ORIGINAL.get_or_init(|| transmute::<SystemCall, Pread>(original));
             transmute::<Pread, SystemCall>(pread)
-        });
+        })
     }
 }
 

@@ -17,19 +17,22 @@ type Ftruncate = unsafe extern "C" fn(c_int, i64) -> c_int;
 static PWRITE: OnceLock<Pwrite> = OnceLock::new();
 static FTRUNCATE: OnceLock<Ftruncate> = OnceLock::new();
 
+/// Returns whether SQLite now uses both wrappers.
+///
 /// # Safety
 /// As for [`replace`].
-pub(super) unsafe fn install() {
+pub(super) unsafe fn install() -> bool {
     // SAFETY: the entries have these types, because SQLite is always built with 64-bit offsets.
     unsafe {
-        replace(c"pwrite", |original| {
+        let wraps_pwrite = replace(c"pwrite", |original| {
             PWRITE.get_or_init(|| transmute::<SystemCall, Pwrite>(original));
             transmute::<Pwrite, SystemCall>(pwrite)
         });
-        replace(c"ftruncate", |original| {
+        let wraps_ftruncate = replace(c"ftruncate", |original| {
             FTRUNCATE.get_or_init(|| transmute::<SystemCall, Ftruncate>(original));
             transmute::<Ftruncate, SystemCall>(ftruncate)
         });
+        wraps_pwrite && wraps_ftruncate
     }
 }
 
