@@ -40,7 +40,7 @@ pub use format::read::{AuthSummary, BackupFile, ReadError, Row, Rows};
 pub use format::source::{PointInTime, UNKNOWN_LEASE_TTL_S};
 pub use format::status::Status;
 pub use format::v2::{V2Changes, V2Gap, V2Node, V2Scope, V2Summary, position_of as v2_position_of};
-pub use format::write::{Outline, WriteError, outline, storage_version, stream, write, write_for};
+pub use format::write::{WriteError, outline, storage_version, stream, write, write_for};
 pub use restore::error::RestoreError;
 pub use restore::import::{EtcdDir, ImportError, Imported};
 pub use restore::initial_members::{InitialCluster, InitialClusterError, InitialMember};

@@ -7,7 +7,7 @@
 //! and docs/design/decisions/0013-own-bolt-file.md explains why we have our own implementation.
 //!
 //! - [`Writer`], [`BucketWriter`]: write a file from sorted pairs, page by page.
-//! - [`Sequential`]: lets a writer send a file to a stream, in two passes.
+//! - [`Sequential`]: lets a writer send a file to a stream, given its [`Outline`].
 //! - [`Reader`], [`Bucket`]: iterate over a bucket in key order, with one page in memory per tree level.
 //! - [`Reader::check`]: verifies that each page is either in use or free, exactly once.
 

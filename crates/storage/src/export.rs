@@ -5,8 +5,8 @@ mod tests;
 mod uncommitted;
 mod v2;
 
+use std::borrow::Cow;
 use std::collections::HashMap;
-use std::fs::File;
 use std::path::PathBuf;
 
 use api::etcdserverpb::{AlarmMember, Member};
@@ -15,8 +15,8 @@ use bytes::Bytes;
 use prost::Message;
 use rusqlite::types::Type;
 use rusqlite::{Connection, Row};
-use store::Role;
 use store::{Change, LeaseId, MemberAttributes, MemberId, RecordView, Revision, RowKind};
+use store::{Role, RowLength};
 
 use self::uncommitted::{Uncommitted, merge};
 use crate::backend::read::generation::Generation;
@@ -25,7 +25,7 @@ use crate::backend::schema::table::Table;
 use crate::backend::schema::{self, auth, row_kind};
 use crate::backend::state::holds::{FrozenVersions, Pass, Version};
 use crate::backend::state::shared::CorruptionReport;
-use crate::backend::{Backend, BackendError, Batch, RowHold, files};
+use crate::backend::{Backend, BackendError, Batch, RowHold};
 use crate::position::LogPosition;
 
 /// A consistent view of the state. While it exists, either compacted rows stay in the database or SQLite's
@@ -43,13 +43,11 @@ pub struct Export {
     compacted: Option<i64>,
     /// The compacted revision, if the database may still have rows that this compaction discards.
     untrimmed: Option<i64>,
+    /// The rows before `untrimmed` that survive it, ascending. `None` until they are known.
+    survivors: Option<Vec<Revision>>,
     versions: FrozenVersions,
     uncommitted: Uncommitted,
 }
-
-/// For each key, the version that is visible at the compacted revision. Takes memory for every such key, as the index
-/// of the store does.
-type Survivors = HashMap<Box<[u8]>, Revision>;
 
 /// One version of one key.
 #[derive(Clone, Copy, Debug)]
@@ -106,15 +104,6 @@ impl Backend {
         let report = self.corruption_report(&generation);
         Export::open(&generation, self.uncommitted(), None, None, report)
     }
-
-    /// Creates an unlinked file in the database directory. Its disk space is freed when it is closed, even if the
-    /// process crashes.
-    ///
-    /// # Errors
-    /// When it cannot be made.
-    pub fn scratch_file(&self) -> Result<File, BackendError> {
-        files::scratch(self.directory(), self.next_number())
-    }
 }
 
 impl Export {
@@ -152,13 +141,13 @@ impl Export {
             membership: uncommitted.membership.clone().or(membership.map(Bytes::from)),
             compacted,
             untrimmed: if is_trimmed { None } else { compacted },
+            survivors: None,
             versions,
             uncommitted,
         })
     }
 
-    /// Ends the read transaction if the rows are held. Only [`Self::preview_rows`] and [`Self::each_row`] may read
-    /// afterwards.
+    /// Ends the read transaction if the rows are held. Only [`Self::each_row`] may read afterwards.
     ///
     /// # Errors
     /// When the database cannot be read.
@@ -187,6 +176,18 @@ impl Export {
         self.compacted
     }
 
+    /// The main revision of the newest row.
+    pub fn last_revision(&self) -> i64 {
+        self.uncommitted.rows.last().map_or(self.versions.last_main(), |row| row.revision.main)
+    }
+
+    /// Takes the list of this export's rows, so that [`Self::each_row`] need not find the compacted ones in a pass of its own.
+    pub fn expect_rows(&mut self, rows: &[RowLength]) {
+        let Some(compacted) = self.untrimmed else { return };
+        let older = &rows[..rows.partition_point(|row| row.revision().main < compacted)];
+        self.survivors = Some(older.iter().map(|row| row.revision()).collect());
+    }
+
     /// The cluster version; `None` until the members have agreed on one.
     ///
     /// # Errors
@@ -204,40 +205,17 @@ impl Export {
     /// Any error from `visit`; also if the database cannot be read or has a damaged row.
     pub fn each_row<E: From<BackendError>>(
         &self,
-        visit: impl FnMut(ExportedRow<'_>) -> Result<(), E>,
-    ) -> Result<(), E> {
-        self.each_row_in(Pass::Last, visit)
-    }
-
-    /// As [`Self::each_row`], but keeps the rows for another pass.
-    ///
-    /// # Errors
-    /// As [`Self::each_row`].
-    pub fn preview_rows<E: From<BackendError>>(
-        &self,
-        visit: impl FnMut(ExportedRow<'_>) -> Result<(), E>,
-    ) -> Result<(), E> {
-        self.each_row_in(Pass::First, visit)
-    }
-
-    fn each_row_in<E: From<BackendError>>(
-        &self,
-        pass: Pass,
         mut visit: impl FnMut(ExportedRow<'_>) -> Result<(), E>,
     ) -> Result<(), E> {
         let mut read = || -> rusqlite::Result<Result<(), E>> {
-            let survivors = self.untrimmed.map(|at| self.survivors(at).map(|them| (at, them)));
-            let survivors = survivors.transpose()?;
+            let survivors = self.survivors()?;
             let survives = |row: &ExportedRow<'_>| {
-                survivors.as_ref().is_none_or(|(compacted, survivors)| {
-                    row.revision.main >= *compacted
-                        || (row.kind == RowKind::Put
-                            && survivors.get(row.key) == Some(&row.revision))
-                })
+                self.untrimmed.is_none_or(|compacted| row.revision.main >= compacted)
+                    || survivors.binary_search(&row.revision).is_ok()
             };
             let (mut found, mut outcome) = (Digests::default(), Ok(()));
             let digest = found.of_mut(digest::VERSIONS);
-            let is_complete = self.versions.each(&self.connection, pass, |version| {
+            let is_complete = self.versions.each(&self.connection, Pass::Last, |version| {
                 let row = exported(version)?;
                 digest.add_version(row.revision);
                 if survives(&row) {
@@ -254,20 +232,30 @@ impl Export {
         read().map_err(|error| E::from(self.failed(&error)))?
     }
 
-    fn survivors(&self, compacted: i64) -> rusqlite::Result<Survivors> {
-        let mut survivors = Survivors::new();
+    /// The writes that are visible at the compacted revision, ascending; none if no row needs to be filtered out. Finding
+    /// them in the database takes memory for every key, as the index of a store does.
+    fn survivors(&self) -> rusqlite::Result<Cow<'_, [Revision]>> {
+        let Some(compacted) = self.untrimmed else { return Ok(Cow::default()) };
+        if let Some(survivors) = &self.survivors {
+            return Ok(survivors.into());
+        }
+        let mut visible = HashMap::<Box<[u8]>, Revision>::new();
+        let mut note = |row: ExportedRow<'_>| match row.kind {
+            RowKind::Put => _ = visible.insert(row.key.into(), row.revision),
+            RowKind::Delete => _ = visible.remove(row.key),
+        };
         self.versions.each(&self.connection, Pass::First, |version| {
             let row = exported(version)?;
             let is_compacted = row.revision.main <= compacted;
             if is_compacted {
-                survivors.insert(row.key.into(), row.revision);
+                note(row);
             }
             Ok(is_compacted)
         })?;
-        for row in self.uncommitted_rows().take_while(|row| row.revision.main <= compacted) {
-            survivors.insert(row.key.into(), row.revision);
-        }
-        Ok(survivors)
+        self.uncommitted_rows().take_while(|row| row.revision.main <= compacted).for_each(note);
+        let mut survivors: Vec<Revision> = visible.into_values().collect();
+        survivors.sort_unstable();
+        Ok(survivors.into())
     }
 
     fn uncommitted_rows(&self) -> impl Iterator<Item = ExportedRow<'_>> {

@@ -49,6 +49,7 @@ pub use state::lessor::Lessor;
 pub use state::limits::{LimitTable, PrefixGrowth};
 pub use state::loader::Loader;
 pub use state::prefix_counters::PrefixUsage;
+pub use state::row_lengths::{RowLength, TrimPause};
 pub use state::shared::SharedStore;
 pub use state::store::{Options, Store};
 pub use state::usage::KeyUsage;

@@ -14,6 +14,7 @@ use std::{fs, iter};
 use agent::member::Member;
 use anyhow::{Context, Result, anyhow, ensure};
 use api::mvccpb::KeyValue;
+use backup::V2Scope;
 use backup::command::MemberFlags;
 use clap::{Parser, ValueEnum};
 use prost::Message;
@@ -91,8 +92,11 @@ enum Verb {
 
 /// Adds what `snapshot save` would write. The gRPC handler does the same on threads that cannot be simulated.
 pub fn save(member: &Member) -> Result<()> {
-    let written = backup::write(&member.node.freeze()?, Cursor::new(Vec::<u8>::new()));
-    let mut bytes = written.map_err(|error| anyhow!("{error}"))?.sink.into_inner();
+    let (frozen, rows) = member.node.freeze_with_lengths()?;
+    let (scope, mut bytes) = (V2Scope { is_v2_root: true, ..V2Scope::default() }, Vec::new());
+    backup::outline(&frozen, &scope, &rows)
+        .and_then(|outline| backup::stream(&frozen, &scope, outline, &mut bytes))
+        .map_err(|error| anyhow!("{error}"))?;
     bytes.extend_from_slice(&Sha256::digest(&bytes));
     let (cluster, revision) = (member.node.cluster_id(), member.store.current_revision());
     let contents = Rc::new(Contents::of(&member.store).without_alarms());

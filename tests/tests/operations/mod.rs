@@ -75,7 +75,7 @@ fn backups(suite: &mut Suite) {
     cases!(
         suite.on_ours(None),
         snapshot::learner_serves_backups,
-        snapshot::abandoned_backup_leaves_no_files
+        snapshot::abandoned_backup_frees_its_slot
     );
     cases!(suite.on_each(), snapshot::a_backup_through_the_gateway_has_the_same_bytes);
     with_etcd(suite, "a_backup_under_load_restores_into", snapshot::under_load);

@@ -400,7 +400,8 @@ pub async fn abandoned_backup_frees_its_slot(ours: Server) {
     let saved = third.join_next().await.unwrap().unwrap();
     assert!(saved.len() > 8 * BIG_BYTES);
     drop(slow);
-    eventually("the snapshots have ended", async || (snapshot_threads(pid) == 0).then_some(())).await;
+    eventually("the snapshots have ended", async || (snapshot_threads(pid) == 0).then_some(()))
+        .await;
     assert!(save(&member.client()).await.len() > 8 * BIG_BYTES);
 }
 

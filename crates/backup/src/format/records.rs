@@ -5,7 +5,7 @@ use prost::Message;
 use raft::MemberInfo;
 use serde::{Deserialize, Serialize};
 use storage::ExportedRow;
-use store::{MemberId, Record, RecordView, Revision, RowKind};
+use store::{MemberId, Record, RecordView, Revision, RowKind, RowLength};
 
 /// Quorate's key in the bucket `meta`. etcd ignores it.
 pub(crate) const LINEAGE_KEY: &[u8] = b"quorateLineage";
@@ -46,12 +46,29 @@ pub(crate) fn row<R>(row: &ExportedRow<'_>, put: impl FnOnce(&[u8], &[u8]) -> R)
     match row.kind {
         RowKind::Put => put(&revision, row.record),
         RowKind::Delete => {
-            let mut marked = [TOMBSTONE; REVISION_BYTES + 1];
-            marked[..REVISION_BYTES].copy_from_slice(&revision);
             let bare = Record::encode(&RecordView { key: row.key, ..RecordView::default() });
-            put(&marked, bare.as_bytes())
+            put(&marked(revision), bare.as_bytes())
         }
     }
+}
+
+/// As [`row`], with only the length of the value.
+pub(crate) fn row_length<R>(row: RowLength, put: impl FnOnce(&[u8], usize) -> R) -> R {
+    let revision = revision(row.revision());
+    match row.kind() {
+        RowKind::Put => put(&revision, row.bytes()),
+        RowKind::Delete => {
+            let tag_and_length_bytes = 1 + prost::length_delimiter_len(row.bytes());
+            put(&marked(revision), tag_and_length_bytes + row.bytes())
+        }
+    }
+}
+
+/// The key of a deletion.
+fn marked(revision: [u8; REVISION_BYTES]) -> [u8; REVISION_BYTES + 1] {
+    let mut marked = [TOMBSTONE; REVISION_BYTES + 1];
+    marked[..REVISION_BYTES].copy_from_slice(&revision);
+    marked
 }
 
 /// etcd's `leasepb.Lease`.

@@ -4,6 +4,7 @@ use std::io::{self, Seek, Write};
 
 use super::FILL_BYTES;
 use super::pages::Pages;
+use super::value::Value;
 use crate::format::{ELEMENT_BYTES, HEADER_BYTES, Kind, LeafElement, PAGE_BYTES, PageId};
 
 /// The most that a leaf with several pairs takes, with its overflow pages.
@@ -16,6 +17,8 @@ pub(super) struct Leaf {
     lengths: Vec<(u32, u32)>,
     /// The keys and values, concatenated.
     data: Vec<u8>,
+    /// What `data` lacks of the values.
+    omitted_bytes: usize,
 }
 
 impl Leaf {
@@ -25,18 +28,20 @@ impl Leaf {
 
     /// Whether the pair goes into this leaf. A leaf grows into overflow pages rather than leave much of its last page
     /// empty: with one leaf each, values of 4 KiB would take twice their size.
-    pub fn fits(&self, key: &[u8], value: &[u8]) -> bool {
-        let used = HEADER_BYTES + self.lengths.len() * ELEMENT_BYTES + self.data.len();
+    pub fn fits(&self, key: &[u8], value: Value<'_>) -> bool {
+        let data_bytes = self.data.len() + self.omitted_bytes;
+        let used = HEADER_BYTES + self.lengths.len() * ELEMENT_BYTES + data_bytes;
         let needed = used + ELEMENT_BYTES + key.len() + value.len();
         let allocated = used.next_multiple_of(PAGE_BYTES);
         let is_wasteful = allocated - used > (allocated / 8).max(PAGE_BYTES / 4);
         needed <= FILL_BYTES || (is_wasteful && needed <= SHARED_BYTES_MAX)
     }
 
-    pub fn push(&mut self, key: &[u8], value: &[u8]) {
+    pub fn push(&mut self, key: &[u8], value: Value<'_>) {
         self.lengths.push(lengths(key, value));
         self.data.extend_from_slice(key);
-        self.data.extend_from_slice(value);
+        self.data.extend_from_slice(value.bytes);
+        self.omitted_bytes += value.omitted_bytes;
     }
 
     /// The first key, of a leaf that is not empty.
@@ -51,7 +56,9 @@ impl Leaf {
         flags: u32,
     ) -> io::Result<PageId> {
         let elements = elements(&self.lengths, flags);
-        let page = pages.write(Kind::Leaf, self.lengths.len(), &[&elements, &self.data])?;
+        let omitted_bytes = std::mem::take(&mut self.omitted_bytes);
+        let parts = [&elements[..], &self.data];
+        let page = pages.write_omitting(Kind::Leaf, self.lengths.len(), &parts, omitted_bytes)?;
         self.lengths.clear();
         self.data.clear();
         Ok(page)
@@ -63,14 +70,15 @@ pub(super) fn write_alone<W: Write + Seek>(
     pages: &mut Pages<W>,
     flags: u32,
     key: &[u8],
-    value: &[u8],
+    value: Value<'_>,
 ) -> io::Result<PageId> {
-    pages.write(Kind::Leaf, 1, &[&elements(&[lengths(key, value)], flags), key, value])
+    let elements = elements(&[lengths(key, value)], flags);
+    pages.write_omitting(Kind::Leaf, 1, &[&elements, key, value.bytes], value.omitted_bytes)
 }
 
-fn lengths(key: &[u8], value: &[u8]) -> (u32, u32) {
-    let short = |bytes: &[u8]| u32::try_from(bytes.len()).expect("the caller checked the length");
-    (short(key), short(value))
+fn lengths(key: &[u8], value: Value<'_>) -> (u32, u32) {
+    let short = |bytes: usize| u32::try_from(bytes).expect("the caller checked the length");
+    (short(key.len()), short(value.len()))
 }
 
 fn elements(lengths: &[(u32, u32)], flags: u32) -> Vec<u8> {

@@ -6,15 +6,18 @@ mod leaf;
 mod pages;
 mod sequential;
 mod tree;
+mod value;
 
 use std::collections::BTreeMap;
-use std::io::{self, Cursor, Seek, Write};
+use std::io::{self, Empty, Seek, Write};
 
 pub use error::WriteError;
 use error::shown;
+pub use pages::Outline;
 use pages::Pages;
-pub use sequential::{Outline, Sequential};
+pub use sequential::Sequential;
 use tree::Tree;
+use value::Value;
 
 use crate::format::{
     BucketHeader, ELEMENT_IS_BUCKET, KEY_BYTES_MAX, PAGE_BYTES, PageId, VALUE_BYTES_MAX,
@@ -42,6 +45,8 @@ pub struct Finished<W> {
     pub sink: W,
     /// Size of the file, a multiple of 4096.
     pub size_bytes: u64,
+    /// The outline of the file.
+    pub outline: Outline,
 }
 
 impl<W: Write + Seek> Writer<W> {
@@ -80,11 +85,12 @@ impl<W: Write + Seek> Writer<W> {
         let mut root = Tree::new(ELEMENT_IS_BUCKET);
         for (name, page) in &self.buckets {
             let bucket = BucketHeader { root: Some(*page), sequence: 0 };
-            root.put(name, &bucket.to_bytes(), &mut self.pages)?;
+            root.put(name, Value::of(&bucket.to_bytes()), &mut self.pages)?;
         }
         let root = root.finish(&mut self.pages)?;
-        let (sink, size_bytes) = self.pages.finish(root)?;
-        Ok(Finished { sink, size_bytes })
+        let outline = self.pages.outline(root);
+        let sink = self.pages.finish(outline)?;
+        Ok(Finished { sink, size_bytes: outline.size_bytes(), outline })
     }
 
     fn check_finished(&self) -> Result<(), WriteError> {
@@ -92,18 +98,6 @@ impl<W: Write + Seek> Writer<W> {
             Some(name) => Err(WriteError::Unfinished { name: shown(name) }),
             None => Ok(()),
         }
-    }
-}
-
-impl Writer<Cursor<Box<[u8]>>> {
-    /// Copies a file that was begun in memory into the empty `sink`, where further buckets can follow.
-    ///
-    /// # Errors
-    /// When writing to the sink fails or a bucket was not finished.
-    pub fn continue_in<W: Write + Seek>(&self, sink: W) -> Result<Writer<W>, WriteError> {
-        self.check_finished()?;
-        let pages = self.pages.continue_in(sink)?;
-        Ok(Writer { pages, buckets: self.buckets.clone(), unfinished: None })
     }
 }
 
@@ -122,6 +116,10 @@ impl<W: Write + Seek> BucketWriter<'_, W> {
     /// When the key does not come after the one before, it is empty or longer than [`KEY_BYTES_MAX`], the value is
     /// longer than [`VALUE_BYTES_MAX`], or writing to the sink fails.
     pub fn put(&mut self, key: &[u8], value: &[u8]) -> Result<(), WriteError> {
+        self.put_value(key, Value::of(value))
+    }
+
+    fn put_value(&mut self, key: &[u8], value: Value<'_>) -> Result<(), WriteError> {
         check_key(key)?;
         if value.len() > VALUE_BYTES_MAX {
             return Err(WriteError::ValueLength { bytes: value.len() });
@@ -145,6 +143,16 @@ impl<W: Write + Seek> BucketWriter<'_, W> {
         let name = self.writer.unfinished.take().expect("set when the bucket was started");
         self.writer.buckets.insert(name, root);
         Ok(())
+    }
+}
+
+impl BucketWriter<'_, Empty> {
+    /// As [`Self::put`], for a file of which only the outline is wanted.
+    ///
+    /// # Errors
+    /// As [`Self::put`].
+    pub fn reserve(&mut self, key: &[u8], value_bytes: usize) -> Result<(), WriteError> {
+        self.put_value(key, Value { bytes: &[], omitted_bytes: value_bytes })
     }
 }
 

@@ -1,6 +1,6 @@
 //! The page-level output of a writer: numbers pages consecutively and appends them to the file.
 
-use std::io::{self, BufWriter, Cursor, Seek, SeekFrom, Write};
+use std::io::{self, BufWriter, Seek, SeekFrom, Write};
 
 use crate::format::{HEADER_BYTES, Kind, META_PAGES, Meta, PAGE_BYTES, PageHeader, PageId};
 
@@ -8,6 +8,13 @@ use crate::format::{HEADER_BYTES, Kind, META_PAGES, Meta, PAGE_BYTES, PageHeader
 const BUFFER_BYTES: usize = 256 << 10;
 /// The free list is the first page after the meta pages. It is empty, because the writer never frees a page.
 const FREELIST: PageId = PageId(META_PAGES);
+
+/// What a file's first pages say about all the others.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Outline {
+    root: PageId,
+    pages: u64,
+}
 
 /// Pages in the order of their numbers.
 pub(super) struct Pages<W: Write + Seek> {
@@ -32,10 +39,22 @@ impl<W: Write + Seek> Pages<W> {
 
     /// Writes a page of `count` elements, with as many further pages as `parts` need.
     pub fn write(&mut self, kind: Kind, count: usize, parts: &[&[u8]]) -> io::Result<PageId> {
+        self.write_omitting(kind, count, parts, 0)
+    }
+
+    /// As [`Self::write`], but numbers the pages as if `parts` were longer by `omitted_bytes`.
+    pub fn write_omitting(
+        &mut self,
+        kind: Kind,
+        count: usize,
+        parts: &[&[u8]],
+        omitted_bytes: usize,
+    ) -> io::Result<PageId> {
         if self.failed {
             return Err(io::Error::other("an earlier write failed"));
         }
-        let bytes = HEADER_BYTES + parts.iter().map(|part| part.len()).sum::<usize>();
+        let bytes =
+            HEADER_BYTES + omitted_bytes + parts.iter().map(|part| part.len()).sum::<usize>();
         let pages = bytes.div_ceil(PAGE_BYTES);
         let header = PageHeader {
             id: self.next,
@@ -52,41 +71,43 @@ impl<W: Write + Seek> Pages<W> {
         Ok(header.id)
     }
 
-    /// Writes the meta pages with transaction IDs 0 and 1, as in a new bbolt file. Returns the sink, positioned at the
-    /// end, and the file size.
-    pub fn finish(mut self, root: PageId) -> io::Result<(W, u64)> {
+    /// The outline of the file, if it ends here.
+    pub fn outline(&self, root: PageId) -> Outline {
+        Outline { root, pages: self.next.0 }
+    }
+
+    /// Writes the meta pages. Returns the sink, positioned at the end.
+    pub fn finish(mut self, outline: Outline) -> io::Result<W> {
         self.sink.seek(SeekFrom::Start(0))?;
+        self.sink.write_all(&outline.meta_pages())?;
+        self.sink.seek(SeekFrom::Start(outline.size_bytes()))?;
+        self.sink.into_inner().map_err(io::IntoInnerError::into_error)
+    }
+}
+
+impl Outline {
+    /// The size of the file.
+    pub fn size_bytes(&self) -> u64 {
+        self.pages * PAGE_BYTES as u64
+    }
+
+    /// The meta pages, with transaction IDs 0 and 1 as in a new bbolt file.
+    pub(super) fn meta_pages(&self) -> Vec<u8> {
+        let mut bytes = Vec::new();
         for transaction in 0..META_PAGES {
             let meta = Meta {
                 page_bytes: PAGE_BYTES as u32,
-                root,
+                root: self.root,
                 freelist: Some(FREELIST),
-                pages: self.next.0,
+                pages: self.pages,
                 transaction,
             };
             let header =
                 PageHeader { id: PageId(transaction), kind: Kind::Meta, count: 0, overflow: 0 };
-            let mut page = [0; PAGE_BYTES];
-            page[..HEADER_BYTES].copy_from_slice(&header.to_bytes());
-            let meta = meta.to_bytes();
-            page[HEADER_BYTES..HEADER_BYTES + meta.len()].copy_from_slice(&meta);
-            self.sink.write_all(&page)?;
+            bytes.extend_from_slice(&header.to_bytes());
+            bytes.extend_from_slice(&meta.to_bytes());
+            bytes.resize(bytes.len().next_multiple_of(PAGE_BYTES), 0);
         }
-        let size_bytes = self.next.0 * PAGE_BYTES as u64;
-        self.sink.seek(SeekFrom::Start(size_bytes))?;
-        let sink = self.sink.into_inner().map_err(io::IntoInnerError::into_error)?;
-        Ok((sink, size_bytes))
-    }
-}
-
-impl Pages<Cursor<Box<[u8]>>> {
-    /// Copies the pages into the empty `sink`, where further pages can follow.
-    pub fn continue_in<W: Write + Seek>(&self, mut sink: W) -> io::Result<Pages<W>> {
-        sink.seek(SeekFrom::Start(0))?;
-        let mut sink = BufWriter::with_capacity(BUFFER_BYTES, sink);
-        let memory = self.sink.get_ref();
-        sink.write_all(&memory.get_ref()[..memory.position() as usize])?;
-        sink.write_all(self.sink.buffer())?;
-        Ok(Pages { sink, next: self.next, failed: self.failed })
+        bytes
     }
 }

@@ -5,6 +5,7 @@ use std::io::{self, Seek, Write};
 use super::branch::{Branch, Child};
 use super::leaf::{self, Leaf};
 use super::pages::Pages;
+use super::value::Value;
 use crate::format::{DEPTH_MAX, PageId};
 
 /// One leaf and, for each level above, one branch and the children that wait for the next. A branch
@@ -26,7 +27,7 @@ impl Tree {
     pub fn put<W: Write + Seek>(
         &mut self,
         key: &[u8],
-        value: &[u8],
+        value: Value<'_>,
         pages: &mut Pages<W>,
     ) -> io::Result<()> {
         if !self.leaf.is_empty() && !self.leaf.fits(key, value) {

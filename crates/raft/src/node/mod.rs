@@ -468,6 +468,14 @@ impl Node {
         self.shared.local.machine.freeze(self.cluster_id())
     }
 
+    /// As [`Self::freeze`], with the lengths of the frozen rows.
+    ///
+    /// # Errors
+    /// Also `Interrupted`, while a snapshot is installed.
+    pub fn freeze_with_lengths(&self) -> io::Result<(FrozenState, Vec<store::RowLength>)> {
+        self.shared.local.machine.freeze_with_lengths(self.cluster_id())
+    }
+
     /// Leaves the cluster gracefully: transfers leadership, completes in-flight commands, asks the leader to remove
     /// this member and marks the data directory as left. The caller must then shut down; the fatal hook is not
     /// called. Takes up to a minute, including leader changes and waiting for other members that are leaving. New

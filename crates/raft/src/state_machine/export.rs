@@ -6,7 +6,7 @@ use std::time::Duration;
 use lineage::{HexId, Record};
 use serde::{Deserialize, Serialize};
 use storage::{Export, Health};
-use store::MemberId;
+use store::{MemberId, RowLength};
 
 use super::snapshot::stored_membership;
 use super::state::MachineState;
@@ -61,6 +61,22 @@ impl MachineState {
         })
     }
 
+    /// As [`Self::freeze`], with the lengths of the frozen rows. Fails with `Interrupted` while a snapshot is installed.
+    pub(crate) fn freeze_with_lengths(
+        &self,
+        cluster: u64,
+    ) -> io::Result<(FrozenState, Vec<RowLength>)> {
+        let pause = self.store.pause_trimming();
+        let mut frozen = self.freeze(cluster)?;
+        let (compacted, last) = (frozen.rows.compacted_revision(), frozen.rows.last_revision());
+        let Some(lengths) = self.store.row_lengths(pause, compacted, last) else {
+            let text = "this member is installing a snapshot; retry the request";
+            return Err(io::Error::new(io::ErrorKind::Interrupted, text));
+        };
+        frozen.rows.expect_rows(&lengths);
+        Ok((frozen, lengths))
+    }
+
     /// The compacted revision, if the removal of every compacted row has been queued for the database.
     fn trimmed_at(&self) -> Option<i64> {
         let removals = self.changing.try_lock_for(WAIT_MAX)?;
@@ -85,10 +101,11 @@ impl MachineState {
 pub(super) mod tests {
     use std::collections::BTreeMap;
 
-    use api::etcdserverpb::CompactionRequest;
+    use api::etcdserverpb::{CompactionRequest, DeleteRangeRequest, PutRequest};
+    use bytes::Bytes;
     use openraft::EntryPayload;
     use storage::{BackendError, ExportedRow, LogPosition};
-    use store::Op;
+    use store::{Op, RowKind};
 
     use super::*;
     use crate::model::codec::log_id;
@@ -139,10 +156,57 @@ pub(super) mod tests {
             let compaction = CompactionRequest { revision: round * 20 - 5, physical: false };
             apply(&machine, puts).await;
             apply(&machine, [entry(index, Op::Compact(compaction))]).await;
-            let frozen = machine.freeze(7).expect("frozen");
+            let (frozen, lengths) = machine.freeze_with_lengths(7).expect("frozen");
             let expected: Vec<i64> = (round * 20 - 5..=round * 20 + 1).collect();
             assert_eq!(mains(&frozen), expected, "round {round}");
+            let listed: Vec<i64> = lengths.iter().map(|row| row.revision().main).collect();
+            assert_eq!(listed, expected, "round {round}");
         }
         compactor.stop();
+    }
+
+    /// Rewrites and deletes a few keys, and compacts now and then.
+    fn churn(index: u64, revision: i64) -> Entry {
+        let key = Bytes::from(format!("key-{}", index * index % 17));
+        let value = vec![7; index as usize * 37 % 3_000].into();
+        let op = match index % 23 {
+            0 => Op::Compact(CompactionRequest { revision: revision - 3, physical: false }),
+            5 | 11 | 20 => Op::DeleteRange(DeleteRangeRequest { key, ..Default::default() }),
+            _ => Op::Put(PutRequest { key, value, ..Default::default() }),
+        };
+        entry(index, op)
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn lengths_match_the_rows_at_every_stage_of_a_compaction() {
+        let directory = tempfile::tempdir().expect("a temporary directory");
+        let machine = machine(directory.path());
+        let read = |frozen: &FrozenState| {
+            let mut rows = Vec::new();
+            let note = |row: ExportedRow<'_>| {
+                let bytes = if row.kind == RowKind::Put { row.record } else { row.key };
+                rows.push(RowLength::new(row.revision, row.kind, bytes.len()));
+                Ok::<_, BackendError>(())
+            };
+            frozen.rows.each_row(note).expect("readable");
+            rows
+        };
+        for index in 1..150 {
+            apply(&machine, [churn(index, machine.store.current_revision())]).await;
+            machine.compact_step(i64::MAX, 2);
+            let (frozen, lengths) = machine.freeze_with_lengths(7).expect("frozen");
+            assert_eq!(read(&frozen), lengths, "entry {index}");
+            assert_eq!(read(&machine.freeze(7).expect("frozen")), lengths, "entry {index}");
+        }
+        assert!(machine.store.read(|store| store.trimmed_revision()) > 50);
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn lengths_are_refused_while_a_snapshot_is_installed() {
+        let directory = tempfile::tempdir().expect("a temporary directory");
+        let machine = machine(directory.path());
+        let _replacing = machine.store.begin_replacement();
+        let refusal = machine.freeze_with_lengths(7).err().expect("refused");
+        assert_eq!(refusal.kind(), io::ErrorKind::Interrupted);
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! A database is built under a temporary name and activated by a single rename. The `state-<n>.db` with the highest
 //! number is the active one, and is always complete and fsynced. Any other file is left over from an interruption
-//! and is removed. A scratch file is unlinked as soon as it is open.
+//! and is removed.
 
 use std::fs;
 use std::io::Read;
@@ -21,6 +21,7 @@ const WRITE_VERSION_MAX: u8 = 2;
 const PREFIX: &str = "state-";
 const SUFFIX: &str = ".db";
 const INCOMING_PREFIX: &str = "incoming-";
+/// Releases before 0.6 wrote snapshots to such files.
 const SCRATCH_PREFIX: &str = "scratch-";
 const TEMPORARY_SUFFIXES: [&str; 2] = [".db-wal", SHARED_SUFFIX];
 /// Earlier releases also left a file with this suffix next to the active database.
@@ -44,21 +45,6 @@ pub(super) fn damaged_path(directory: &Path) -> PathBuf {
 /// If the file cannot be created or a power cut loses it, the next process finds the damage in the background again.
 pub(super) fn mark_damaged(directory: &Path) {
     let _ = fs::File::create(damaged_path(directory));
-}
-
-/// Creates an unlinked file for reading and writing.
-pub(crate) fn scratch(directory: &Path, number: u64) -> Result<fs::File, BackendError> {
-    let path = directory.join(format!("{SCRATCH_PREFIX}{number:08}"));
-    let file = fs::File::options().read(true).write(true).create_new(true).open(&path);
-    let file = file.map_err(|error| {
-        if host::files::is_full(&error) {
-            BackendError::DiskFull { path: path.clone() }
-        } else {
-            BackendError::io("making", &path, error)
-        }
-    })?;
-    remove(&path)?;
-    Ok(file)
 }
 
 /// Finds the active database or creates an empty one, and removes leftover files.

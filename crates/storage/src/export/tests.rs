@@ -227,25 +227,12 @@ fn visitor_can_stop_the_export() {
 }
 
 #[test]
-fn scratch_file_is_unlinked_and_crash_leftovers_are_removed() {
-    use std::io::Write;
+fn scratch_file_of_an_earlier_release_is_removed() {
     let temporary = tempfile::tempdir().unwrap();
-    let backend = open(&temporary);
-    let names = || {
-        let entries = std::fs::read_dir(temporary.path()).unwrap();
-        let names = entries.map(|entry| entry.unwrap().file_name().into_string().unwrap());
-        names.filter(|name| name.starts_with("scratch")).collect::<Vec<_>>()
-    };
-    let mut files = [backend.scratch_file().unwrap(), backend.scratch_file().unwrap()];
-    files[0].write_all(b"one").unwrap();
-    assert_eq!(files[1].metadata().unwrap().len(), 0, "each has its own");
-    assert!(names().is_empty(), "{:?}", names());
-    std::fs::write(temporary.path().join("scratch-00000001"), b"left").unwrap();
-    backend.close();
-    drop(backend);
-    let backend = open(&temporary);
-    assert!(names().is_empty(), "{:?}", names());
-    backend.scratch_file().unwrap();
+    let leftover = temporary.path().join("scratch-00000001");
+    std::fs::write(&leftover, b"left").unwrap();
+    drop(open(&temporary));
+    assert!(!leftover.exists());
 }
 
 /// Everything that an export holds, as lines.
@@ -269,7 +256,7 @@ fn described(export: &Export) -> Vec<String> {
     export.each_role(|name, role| note(format!("role {name} {role:?}"))).unwrap();
     export.each_v2_node(|path, node| note(format!("node {path} {node:?}"))).unwrap();
     export.each_v2_event(|event| note(format!("{event:?}"))).unwrap();
-    export.preview_rows(|row| note(format!("{row:?}"))).unwrap();
+    export.each_row(|row| note(format!("{row:?}"))).unwrap();
     export.each_row(|row| note(format!("{row:?}"))).unwrap();
     lines
 }

@@ -307,6 +307,15 @@ impl Entry {
         sizes.fold((0, 0), |(rows, bytes), size| (rows + 1, bytes + size))
     }
 
+    /// The versions that survive compaction at `main`, oldest first, each with the length of its record. A deletion has
+    /// no length.
+    pub fn surviving_versions(&self, main: i64) -> impl Iterator<Item = (Revision, Option<u32>)> {
+        let found = self.at_revision(main);
+        self.versions()
+            .filter(move |version| version.main >= main || Some(version.revision()) == found)
+            .map(|version| (version.revision(), (!version.is_deletion()).then_some(version.size)))
+    }
+
     /// Removes up to `rows_max` rows that compaction at `main` discards, oldest first. Returns `true` if no row is
     /// left, in which case the caller must remove the entry.
     pub fn trim(&mut self, main: i64, rows_max: usize, removed: &mut Vec<Revision>) -> bool {

@@ -13,6 +13,7 @@ pub(crate) mod limits;
 pub(crate) mod loader;
 pub(crate) mod pins;
 pub(crate) mod prefix_counters;
+pub(crate) mod row_lengths;
 pub(crate) mod shared;
 mod skipped;
 pub(crate) mod store;

@@ -38,11 +38,21 @@ impl Pins {
         if book.pinned.len() >= PINS_MAX {
             return None;
         }
+        let compactions = book.compactions;
+        Some(self.add(&mut book, main, compactions))
+    }
+
+    /// Pins a revision however many pins are held, and however many compactions follow. For a short read by the member
+    /// itself.
+    pub fn pin_lasting(self: &Arc<Self>, main: i64) -> Pin {
+        self.add(&mut self.0.lock(), main, u64::MAX)
+    }
+
+    fn add(self: &Arc<Self>, book: &mut PinTable, main: i64, compactions: u64) -> Pin {
         let key = (main, book.next);
         book.next += 1;
-        let compactions = book.compactions;
         book.pinned.insert(key, compactions);
-        Some(Pin { pins: self.clone(), key })
+        Pin { pins: self.clone(), key }
     }
 
     /// Counts a compaction and invalidates pins that have outlived more than `COMPACTIONS_MAX` compactions.
@@ -94,6 +104,16 @@ mod tests {
         pins.compacted();
         assert!(!new.holds());
         assert_eq!(pins.lowest(), None);
+    }
+
+    #[test]
+    fn lasting_pin_ends_only_with_the_store() {
+        let pins = Arc::new(Pins::default());
+        let pin = pins.pin_lasting(3);
+        (0..=2 * COMPACTIONS_MAX).for_each(|_| pins.compacted());
+        assert!(pin.holds());
+        pins.void_all();
+        assert!(!pin.holds());
     }
 
     #[test]

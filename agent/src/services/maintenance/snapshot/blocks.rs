@@ -1,7 +1,6 @@
 //! Sends a file in blocks followed by its SHA-256, as etcd does.
 
-use std::fs::File;
-use std::io::{self, BufReader, ErrorKind, Read, Seek, Write};
+use std::io::{self, ErrorKind, Write};
 
 use aws_lc_rs::digest::{Context, SHA256};
 use bytes::Bytes;
@@ -85,30 +84,22 @@ impl<T: FnMut(Block) -> bool> Write for BlockWriter<T> {
     }
 }
 
-/// Reads `file` from the start and passes each block to `take`, until `take` returns false. Blocks.
-///
-/// # Errors
-/// When the file cannot be read or is shorter than it should be.
-pub(super) fn send(
-    mut file: File,
-    size_bytes: u64,
-    take: impl FnMut(Block) -> bool,
-) -> Result<(), SnapshotError> {
-    file.rewind()?;
-    let mut blocks = BlockWriter::new(size_bytes, take);
-    io::copy(&mut BufReader::with_capacity(BLOCK_BYTES, file.take(size_bytes)), &mut blocks)?;
-    blocks.finish()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn file(bytes: usize) -> File {
-        let mut file = tempfile::tempfile().expect("a file");
-        let content: Vec<u8> = (0..bytes).map(|at| (at / 7) as u8).collect();
-        file.write_all(&content).expect("written");
-        file
+    fn file(bytes: usize) -> Vec<u8> {
+        (0..bytes).map(|at| (at / 7) as u8).collect()
+    }
+
+    fn send(
+        file: Vec<u8>,
+        size_bytes: u64,
+        take: impl FnMut(Block) -> bool,
+    ) -> Result<(), SnapshotError> {
+        let mut blocks = BlockWriter::new(size_bytes, take);
+        blocks.write_all(&file)?;
+        blocks.finish()
     }
 
     fn collect(bytes: usize) -> Vec<Block> {
@@ -166,6 +157,6 @@ mod tests {
     #[test]
     fn a_file_that_is_too_short_is_an_error() {
         let outcome = send(file(4096), 4097, |_| true);
-        assert!(matches!(outcome, Err(SnapshotError::Disk(_))), "{outcome:?}");
+        assert!(matches!(outcome, Err(SnapshotError::Io(_))), "{outcome:?}");
     }
 }

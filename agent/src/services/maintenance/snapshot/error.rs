@@ -24,9 +24,6 @@ pub enum SnapshotFileError {
 /// A snapshot cannot be made or sent.
 #[derive(Debug, Error)]
 pub enum SnapshotError {
-    /// The scratch file would use disk space that the WAL and the database need. The snapshot is then sent without it.
-    #[error("not enough disk space for the temporary snapshot file")]
-    NoDiskSpace,
     /// The client disconnected; this error is not reported.
     #[error("the client disconnected")]
     ClientDisconnected,
@@ -36,27 +33,17 @@ pub enum SnapshotError {
     /// The state cannot be written in etcd's form.
     #[error(transparent)]
     Form(bolt::WriteError),
-    /// An I/O error on the scratch file.
+    /// The state cannot be frozen, or the file does not have the announced size.
     #[error(transparent)]
-    Disk(io::Error),
+    Io(io::Error),
 }
 
 impl SnapshotError {
     /// The gRPC status code for this error.
     pub fn code(&self) -> Code {
         match self {
-            Self::NoDiskSpace => Code::ResourceExhausted,
             Self::ClientDisconnected => Code::Cancelled,
-            Self::Database(_) | Self::Form(_) | Self::Disk(_) => Code::Internal,
-        }
-    }
-}
-
-impl From<BackendError> for SnapshotError {
-    fn from(error: BackendError) -> Self {
-        match error {
-            BackendError::DiskFull { .. } => Self::NoDiskSpace,
-            error => Self::Database(error),
+            Self::Database(_) | Self::Form(_) | Self::Io(_) => Code::Internal,
         }
     }
 }
@@ -64,20 +51,19 @@ impl From<BackendError> for SnapshotError {
 impl From<WriteError> for SnapshotError {
     fn from(error: WriteError) -> Self {
         match error {
-            WriteError::Database(error) => error.into(),
+            WriteError::Database(error) => Self::Database(error),
             WriteError::Form(bolt::WriteError::Io(error)) => error.into(),
             WriteError::Form(error) => Self::Form(error),
         }
     }
 }
 
-/// Maps the error kinds that the scratch file uses for low disk space and cancellation.
+/// A write to the stream fails with `BrokenPipe` once the client is gone.
 impl From<io::Error> for SnapshotError {
     fn from(error: io::Error) -> Self {
         match error.kind() {
-            ErrorKind::StorageFull | ErrorKind::QuotaExceeded => Self::NoDiskSpace,
             ErrorKind::BrokenPipe => Self::ClientDisconnected,
-            _ => Self::Disk(error),
+            _ => Self::Io(error),
         }
     }
 }

@@ -1,23 +1,16 @@
 //! Snapshot: everything this member holds, as a file of etcd's own format.
 //!
-//! The state, including every write acknowledged here, is frozen, written to an unnamed file in the data
-//! directory, and released. Only then is the file sent. A slow client therefore ties up nothing but disk
-//! space, and gets a consistent point-in-time state.
+//! The state, including every write acknowledged here, is frozen and sent while it is read. The index has the lengths
+//! that determine the file's size and first pages. A slow client delays compaction, as it does on etcd.
 //!
-//! If the disk has no space for that file, the frozen keys are read twice instead: to find the file's size and first
-//! pages, and to send it. A slow client then delays compaction, as it does on etcd.
-//!
-//! - [`backup::write`]: writes the file
-//! - [`scratch`]: aborts the write on cancellation or low disk space
+//! - [`backup::stream`]: writes the file
 //! - [`blocks`]: sends the file in blocks, followed by its checksum
 
 mod blocks;
 mod error;
-mod scratch;
 #[cfg(test)]
 mod tests;
 
-use std::fs::File;
 use std::sync::Arc;
 use std::time::Duration;
 use std::{io, thread};
@@ -28,8 +21,8 @@ use api::v2_backup::V2Request;
 use backup::{V2Scope, storage_version};
 use bytes::Bytes;
 use futures::stream::try_unfold;
-use storage::{Backend, Health};
-use store::{AuthInfo, Store};
+use raft::FrozenState;
+use store::{AuthInfo, RowLength, Store};
 use tokio::runtime::Handle;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
@@ -38,7 +31,6 @@ use tonic::Code;
 use self::blocks::{Block, BlockWriter};
 use self::error::SnapshotError;
 pub use self::error::SnapshotFileError;
-use self::scratch::Scratch;
 use super::v2_backup::v2_root;
 use crate::member::identify::auth::{Access, Permit};
 use crate::member::{Member, decode};
@@ -53,11 +45,8 @@ use transport::rpc::status::Failure;
 /// Blocks that were read and not taken by the connection.
 const BLOCKS_AHEAD: usize = 8;
 
-/// How long a client may stall. Meanwhile it holds a snapshot permit, and the file's disk space or the frozen state.
+/// How long a client may stall. Meanwhile it holds a snapshot permit, and the frozen state.
 const SEND_TIMEOUT: Duration = Duration::from_secs(120);
-
-/// A scratch file is used if this much disk space is free, plus twice the data in use.
-const SPARE_BYTES_MIN: u64 = 128 << 20;
 
 /// Nice value of the thread that writes and sends: behind requests, and level with the database's writer, because the
 /// database grows for as long as the state is frozen.
@@ -211,46 +200,29 @@ async fn begin(member: Arc<Member>, scope: V2Scope) -> mpsc::Receiver<BlockResul
 
 /// Makes the file and hands it over, unless the client goes away meanwhile.
 fn make(member: &Member, scope: &V2Scope, blocks: &Blocks) -> Result<(), SnapshotError> {
-    let take = |block| blocks.hand_over(Ok(block));
-    if has_space_for_file(member.node.backend()) {
-        match write_file(member, scope, blocks) {
-            Ok((file, size_bytes)) => {
-                return at_low_priority(|| blocks::send(file, size_bytes, take))?;
-            }
-            // A user's disk quota does not show in the free space, and other programs write too.
-            Err(error @ (SnapshotError::NoDiskSpace | SnapshotError::Disk(_))) => {
-                tracing::warn!(%error, "sending the snapshot without a temporary file");
-            }
-            Err(error) => return Err(error),
-        }
-    }
-    let frozen = member.node.freeze()?;
+    let (frozen, rows) = freeze(member, scope)?;
     at_low_priority(move || {
-        let outline = backup::outline(&frozen, scope, Discard(blocks))?;
-        let mut sink = BlockWriter::new(outline.size_bytes(), take);
-        backup::stream(&frozen, scope, &outline, &mut sink)?;
+        let outline = backup::outline(&frozen, scope, &rows)?;
+        drop(rows);
+        let mut sink = BlockWriter::new(outline.size_bytes(), |block| blocks.hand_over(Ok(block)));
+        backup::stream(&frozen, scope, outline, &mut sink)?;
         drop(frozen);
         sink.finish()
     })?
 }
 
-fn has_space_for_file(backend: &Backend) -> bool {
-    let used_bytes = backend.size_bytes().saturating_sub(backend.free_page_bytes());
-    backend.health() != Health::DiskFull
-        && host::files::free_bytes(backend.directory()) >= 2 * used_bytes + SPARE_BYTES_MIN
-}
-
-/// Writes the snapshot to a scratch file, and returns the file and its size.
-fn write_file(
-    member: &Member,
-    scope: &V2Scope,
-    blocks: &Blocks,
-) -> Result<(File, u64), SnapshotError> {
-    let file = member.node.backend().scratch_file()?;
-    let sink = Scratch::new(file, || !blocks.sender.is_closed(), scratch::bytes_free)?;
-    let frozen = member.node.freeze()?;
-    let file = at_low_priority(move || backup::write_for(&frozen, scope, sink))??;
-    Ok((file.sink.into_file(), file.size_bytes))
+/// The state, and the lengths of its rows that are in `scope`.
+fn freeze(member: &Member, scope: &V2Scope) -> io::Result<(FrozenState, Vec<RowLength>)> {
+    if scope.is_v2_only {
+        return Ok((member.node.freeze()?, Vec::new()));
+    }
+    match member.node.freeze_with_lengths() {
+        Err(error) if error.kind() == io::ErrorKind::Interrupted => {
+            member.store.wait_for_replacement().map_err(io::Error::other)?;
+            member.node.freeze_with_lengths()
+        }
+        outcome => outcome,
+    }
 }
 
 /// Runs `work` on a new low-priority thread. A pool thread could not restore its priority afterwards.
@@ -277,21 +249,5 @@ impl Blocks {
         let _for_the_timer = self.runtime.enter();
         let sending = tokio::time::timeout(SEND_TIMEOUT, self.sender.send(made));
         matches!(self.runtime.block_on(sending), Ok(Ok(())))
-    }
-}
-
-/// Discards what is written, and fails once the client has disconnected.
-struct Discard<'a>(&'a Blocks);
-
-impl io::Write for Discard<'_> {
-    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        if self.0.sender.is_closed() {
-            return Err(io::ErrorKind::BrokenPipe.into());
-        }
-        Ok(bytes.len())
-    }
-
-    fn flush(&mut self) -> io::Result<()> {
-        Ok(())
     }
 }

@@ -3,14 +3,14 @@
 #[cfg(test)]
 mod tests;
 
-use std::io::{self, Cursor, Seek, Write};
+use std::io::{self, Seek, Write};
 
 use api::ETCD_CLUSTER_VERSION;
-use bolt::{BucketWriter, Finished, Sequential, Writer};
+use bolt::{BucketWriter, Finished, Outline, Sequential, Writer};
 use prost::Message;
 use raft::FrozenState;
-use storage::{BackendError, ExportedRow};
-use store::{LeaseId, Revision};
+use storage::BackendError;
+use store::{LeaseId, Revision, RowLength};
 use thiserror::Error;
 
 use crate::format::records::{self, Lease};
@@ -22,13 +22,6 @@ const CLUSTER_VERSION_MAX: &str = "3.5.0";
 
 /// The auth revision of a store whose users and roles have never changed.
 const AUTH_REVISION_FIRST: u64 = 1;
-
-/// The most memory for keeping every bucket but the keys between two passes. Larger buckets are read again, so their
-/// transaction stays open during the first pass, and SQLite's WAL grows.
-const BEGINNING_BYTES_MAX: usize = 64 << 20;
-
-/// Every bucket but the keys, in memory.
-type Beginning = Writer<Cursor<Box<[u8]>>>;
 
 /// The state cannot be written.
 #[derive(Debug, Error)]
@@ -64,65 +57,31 @@ pub fn write_for<W: Write + Seek>(
     scope: &V2Scope,
     sink: W,
 ) -> Result<Finished<W>, WriteError> {
-    write_pass(state, scope, Pass::Last, None, sink)
+    let mut file = begin(state, scope, sink)?;
+    // The keys take longest. An open transaction would stop SQLite's checkpoints for all that time.
+    state.rows.release_tables()?;
+    fill(&mut file, "key", |bucket| if scope.is_v2_only { Ok(()) } else { keys(state, bucket) })?;
+    Ok(file.finish()?)
 }
 
-/// What [`stream`] needs to know of a file before it sends the first byte.
-pub struct Outline {
-    /// `None` if it exceeds [`BEGINNING_BYTES_MAX`].
-    beginning: Option<Beginning>,
-    file: bolt::Outline,
-}
-
-impl Outline {
-    /// The size of the file.
-    pub fn size_bytes(&self) -> u64 {
-        self.file.size_bytes()
-    }
-}
-
-/// Reads the whole state to find the outline that [`stream`] needs. `discard` can abort that with an error. Blocks.
+/// Finds the outline that [`stream`] needs. Reads the small tables, but no key: `rows` has the lengths of those in
+/// `scope`. Blocks.
 ///
 /// # Errors
 /// As [`write()`].
 pub fn outline(
     state: &FrozenState,
     scope: &V2Scope,
-    discard: impl Write,
+    rows: &[RowLength],
 ) -> Result<Outline, WriteError> {
-    outline_within(BEGINNING_BYTES_MAX, state, scope, discard)
-}
-
-fn outline_within(
-    memory_bytes: usize,
-    state: &FrozenState,
-    scope: &V2Scope,
-    discard: impl Write,
-) -> Result<Outline, WriteError> {
-    let beginning = beginning_within(memory_bytes, state, scope)?;
-    if beginning.is_some() {
-        state.rows.release_tables()?;
-    }
-    let sink = Sequential::first_pass(discard);
-    let finished = write_pass(state, scope, Pass::First, beginning.as_ref(), sink)?;
-    Ok(Outline { beginning, file: finished.sink.into_outline() })
-}
-
-/// Writes every bucket but the keys into memory; `None` if they do not fit.
-fn beginning_within(
-    memory_bytes: usize,
-    state: &FrozenState,
-    scope: &V2Scope,
-) -> Result<Option<Beginning>, WriteError> {
-    match begin(state, scope, Cursor::new(vec![0; memory_bytes].into_boxed_slice())) {
-        Ok(beginning) => Ok(Some(beginning)),
-        Err(WriteError::Form(bolt::WriteError::Io(error)))
-            if error.kind() == io::ErrorKind::WriteZero =>
-        {
-            Ok(None)
+    let mut file = begin(state, scope, io::empty())?;
+    fill(&mut file, "key", |bucket| {
+        for row in rows {
+            records::row_length(*row, |key, value_bytes| bucket.reserve(key, value_bytes))?;
         }
-        Err(error) => Err(error),
-    }
+        Ok(())
+    })?;
+    Ok(file.finish()?.outline)
 }
 
 /// As [`write_for`], into a sink that cannot seek.
@@ -132,47 +91,10 @@ fn beginning_within(
 pub fn stream(
     state: &FrozenState,
     scope: &V2Scope,
-    outline: &Outline,
+    outline: Outline,
     sink: impl Write,
 ) -> Result<(), WriteError> {
-    let sink = Sequential::second_pass(sink, &outline.file);
-    let finished = write_pass(state, scope, Pass::Last, outline.beginning.as_ref(), sink)?;
-    if finished.sink.into_outline() != outline.file {
-        let error = io::Error::other("the state changed between two passes");
-        return Err(bolt::WriteError::Io(error).into());
-    }
-    Ok(())
-}
-
-/// Whether the keys will be read again.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Pass {
-    First,
-    /// Releases the keys as it goes.
-    Last,
-}
-
-fn write_pass<W: Write + Seek>(
-    state: &FrozenState,
-    scope: &V2Scope,
-    pass: Pass,
-    beginning: Option<&Beginning>,
-    sink: W,
-) -> Result<Finished<W>, WriteError> {
-    let mut file = match beginning {
-        Some(beginning) => beginning.continue_in(sink)?,
-        None => begin(state, scope, sink)?,
-    };
-    if pass == Pass::Last {
-        // The keys take longest. An open transaction would stop SQLite's checkpoints for all that time.
-        state.rows.release_tables()?;
-    }
-    if scope.is_v2_only {
-        fill(&mut file, "key", |_| Ok(()))?;
-    } else {
-        fill(&mut file, "key", |bucket| keys(state, pass, bucket))?;
-    }
-    Ok(file.finish()?)
+    write_for(state, scope, Sequential::new(sink, outline)).map(drop)
 }
 
 /// Begins a file with every bucket but the keys.
@@ -213,16 +135,9 @@ fn fill<W: Write + Seek>(
 
 fn keys<W: Write + Seek>(
     state: &FrozenState,
-    pass: Pass,
     bucket: &mut BucketWriter<'_, W>,
 ) -> Result<(), WriteError> {
-    let put = |row: ExportedRow<'_>| -> Result<(), WriteError> {
-        Ok(records::row(&row, |key, value| bucket.put(key, value))?)
-    };
-    match pass {
-        Pass::First => state.rows.preview_rows(put),
-        Pass::Last => state.rows.each_row(put),
-    }
+    state.rows.each_row(|row| Ok(records::row(&row, |key, value| bucket.put(key, value))?))
 }
 
 /// Writes every lease with its full TTL, because etcd also restarts the TTL.

@@ -1,5 +1,6 @@
-//! Tests of a snapshot that is sent without a temporary file.
+//! Tests of a snapshot that is sent while it is written.
 
+use std::io::Cursor;
 use std::ops::Range;
 use std::path::Path;
 use std::sync::mpsc;
@@ -9,7 +10,7 @@ use store::{Change, Previous, Record, RecordView, Row, RowKind};
 
 use super::*;
 
-/// Rows of 4 KB in one commit.
+/// Rows in one commit.
 const ROWS: i64 = 250;
 
 /// Commits 1 MB of rows and `leases` leases at each log index.
@@ -26,17 +27,37 @@ fn commit(backend: &Backend, indexes: Range<i64>, leases: i64) {
     }
 }
 
+/// Every third row is a deletion. Some keys need two bytes for their length.
 fn row(main: i64) -> Change {
-    let record = Record::encode(&RecordView {
-        key: format!("key-{main}").as_bytes(),
+    let key = format!("key-{main:0width$}", width = main as usize % 200);
+    let (key, revision) = (key.as_bytes(), Revision::new(main, 0));
+    let mut value = [0; 6_000];
+    aws_lc_rs::rand::fill(&mut value).unwrap();
+    let written = RecordView {
+        key,
         create_revision: main,
         mod_revision: main,
         version: 1,
-        value: &[7; 4_000],
+        value: &value,
         lease: LeaseId::NONE,
+    };
+    let (kind, record) = if main % 3 == 0 {
+        (RowKind::Delete, Record::tombstone(key, main))
+    } else {
+        (RowKind::Put, Record::encode(&written))
+    };
+    Change::Row(Row { revision, kind, record, previous: Previous::None })
+}
+
+fn lengths(backend: &Backend) -> Vec<RowLength> {
+    let mut lengths = Vec::new();
+    let listed = freeze(backend).rows.each_row(|row| {
+        let bytes = if row.kind == RowKind::Put { row.record } else { row.key };
+        lengths.push(RowLength::new(row.revision, row.kind, bytes.len()));
+        Ok::<_, BackendError>(())
     });
-    let revision = Revision::new(main, 0);
-    Change::Row(Row { revision, kind: RowKind::Put, record, previous: Previous::None })
+    listed.unwrap();
+    lengths
 }
 
 fn freeze(backend: &Backend) -> FrozenState {
@@ -52,27 +73,21 @@ fn wal_bytes(directory: &Path) -> u64 {
 
 #[test]
 fn streamed_file_has_the_frozen_state_despite_later_writes() {
-    // 20,000 leases exceed the writer's buffer, and 100 KB of memory.
-    let cases = [
-        (1, BEGINNING_BYTES_MAX, false, true),
-        (1, BEGINNING_BYTES_MAX, true, true),
-        (20_000, BEGINNING_BYTES_MAX, false, true),
-        (20_000, 100_000, false, false),
-    ];
-    for case @ (leases, memory_bytes, is_v2_only, is_beginning_kept) in cases {
+    // 20,000 leases exceed the writer's buffer.
+    for case @ (leases, is_v2_only) in [(1, false), (1, true), (20_000, false)] {
         let directory = tempfile::tempdir().unwrap();
         let backend = Backend::open(BackendOptions::new(directory.path())).unwrap();
         commit(&backend, 1..2, leases);
         let scope = V2Scope { is_v2_only, ..V2Scope::default() };
         let expected = write_for(&freeze(&backend), &scope, Cursor::new(Vec::new())).unwrap();
 
+        let rows = if is_v2_only { Vec::new() } else { lengths(&backend) };
         let state = freeze(&backend);
-        let outline = outline_within(memory_bytes, &state, &scope, io::sink()).unwrap();
+        let outline = outline(&state, &scope, &rows).unwrap();
         commit(&backend, 2..3, leases);
         let mut streamed = Vec::new();
-        stream(&state, &scope, &outline, &mut streamed).unwrap();
+        stream(&state, &scope, outline, &mut streamed).unwrap();
 
-        assert_eq!(outline.beginning.is_some(), is_beginning_kept, "{case:?}");
         assert_eq!(outline.size_bytes(), expected.size_bytes, "{case:?}");
         assert!(streamed == expected.sink.into_inner(), "{case:?}");
     }
@@ -95,16 +110,13 @@ impl Write for CommitMeanwhile<'_> {
 }
 
 #[test]
-fn wal_grows_during_the_first_pass_only_if_the_beginning_is_not_kept() {
-    let wal_bytes_within = |memory_bytes| {
-        let directory = tempfile::tempdir().unwrap();
-        let backend = Backend::open(BackendOptions::new(directory.path())).unwrap();
-        commit(&backend, 1..2, 20_000);
-        let (state, discard) = (freeze(&backend), CommitMeanwhile(Some(&backend)));
-        outline_within(memory_bytes, &state, &V2Scope::default(), discard).unwrap();
-        assert_eq!(backend.position(), Some(LogPosition::new(1, 17)));
-        wal_bytes(directory.path())
-    };
-    let (kept, read_again) = (wal_bytes_within(BEGINNING_BYTES_MAX), wal_bytes_within(100_000));
-    assert!(kept < 6 << 20 && read_again > 16_000_000, "{kept} and {read_again} bytes");
+fn wal_stays_short_while_the_keys_are_sent() {
+    let directory = tempfile::tempdir().unwrap();
+    let backend = Backend::open(BackendOptions::new(directory.path())).unwrap();
+    commit(&backend, 1..2, 1);
+    let (rows, state, scope) = (lengths(&backend), freeze(&backend), V2Scope::default());
+    let outline = outline(&state, &scope, &rows).unwrap();
+    stream(&state, &scope, outline, CommitMeanwhile(Some(&backend))).unwrap();
+    assert_eq!(backend.position(), Some(LogPosition::new(1, 17)));
+    assert!(wal_bytes(directory.path()) < 6 << 20, "{} bytes", wal_bytes(directory.path()));
 }

@@ -88,6 +88,11 @@ impl FrozenVersions {
         Ok(Self { last_main: last_main.unwrap_or(i64::MIN), hold })
     }
 
+    /// The main revision of the newest version; `i64::MIN` if there is none.
+    pub fn last_main(&self) -> i64 {
+        self.last_main
+    }
+
     /// Ends the transaction if the versions are held. No other table may be read afterwards.
     pub fn end_transaction(&self, connection: &Connection) -> rusqlite::Result<()> {
         if self.hold.is_some() && !connection.is_autocommit() {
@@ -129,27 +134,32 @@ impl FrozenVersions {
     }
 
     /// Visits all versions in order, until `visit` returns false. Returns whether it reached the end.
+    ///
+    /// `visit` runs between the transactions, because it may wait for a slow client.
     pub fn each(
         &self,
         connection: &Connection,
         pass: Pass,
         mut visit: impl FnMut(Version<'_>) -> rusqlite::Result<bool>,
     ) -> rusqlite::Result<bool> {
-        let (mut next, mut goes_on) = (Some(Self::START), true);
-        while let Some(after) = next
-            && goes_on
-        {
-            let mut bytes = 0;
-            next = self.step(connection, after, |version| {
-                bytes += version.2.len();
-                goes_on = visit(version)?;
-                Ok(goes_on && bytes < STEP_BYTES)
+        let (mut next, mut records, mut rows) = (Some(Self::START), Vec::new(), Vec::new());
+        while let Some(after) = next {
+            records.clear();
+            next = self.step(connection, after, |(revision, kind, record)| {
+                rows.push((revision, kind, records.len()..records.len() + record.len()));
+                records.extend_from_slice(record);
+                Ok(records.len() < STEP_BYTES)
             })?;
             if pass == Pass::Last {
                 self.release(next.unwrap_or(Self::END));
             }
+            for (revision, kind, place) in rows.drain(..) {
+                if !visit((revision, kind, &records[place]))? {
+                    return Ok(false);
+                }
+            }
         }
-        Ok(goes_on)
+        Ok(true)
     }
 }
 

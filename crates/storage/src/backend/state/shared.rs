@@ -55,7 +55,7 @@ pub(crate) struct Shared {
     pub free_page_bytes: AtomicU64,
     /// Free disk space at the writer's last check.
     pub free_space_bytes: AtomicU64,
-    /// Numbers the files being made: databases being received, exports.
+    /// Numbers the databases that are being received.
     pub incoming: AtomicU64,
     /// The load has not verified every value, and the next load would not either.
     pub skips_values: AtomicBool,
