@@ -8,7 +8,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use api::mvccpb::KeyValue;
-use bytes::Bytes;
+use bytes::{BufMut, Bytes};
 use prost::encoding::{WireType, decode_varint, encode_key, encode_varint, encoded_len_varint};
 use thiserror::Error;
 
@@ -53,9 +53,10 @@ const BYTES: u32 = WireType::LengthDelimited as u32;
 impl Record {
     /// Encodes a version of a key into an allocation of exactly the right size.
     pub fn encode(view: &RecordView<'_>) -> Self {
-        let mut bytes = Vec::with_capacity(view.encoded_len());
-        view.write_to(&mut bytes);
-        Self(bytes.into())
+        // A `Vec` would be copied again, behind the reference counts.
+        let mut bytes: Arc<[u8]> = std::iter::repeat_n(0, view.encoded_len()).collect();
+        view.write_to(&mut Arc::get_mut(&mut bytes).expect("nothing shares a new allocation"));
+        Self(bytes)
     }
 
     /// What a deletion leaves: the key and the revision of the deletion, nothing else.
@@ -123,7 +124,7 @@ impl<'a> RecordView<'a> {
     }
 
     /// Appends the encoded message.
-    pub(crate) fn write_to(&self, buffer: &mut Vec<u8>) {
+    pub(crate) fn write_to(&self, buffer: &mut impl BufMut) {
         put_bytes(TAG_KEY, self.key, buffer);
         put_int(TAG_CREATE, self.create_revision, buffer);
         put_int(TAG_MOD, self.mod_revision, buffer);
@@ -176,18 +177,18 @@ fn take_bytes<'a>(bytes: &mut &'a [u8]) -> Result<&'a [u8], MalformedRecord> {
     Ok(taken)
 }
 
-fn put_int(tag: u32, value: i64, buffer: &mut Vec<u8>) {
+fn put_int(tag: u32, value: i64, buffer: &mut impl BufMut) {
     if value != 0 {
         encode_key(tag, WireType::Varint, buffer);
         encode_varint(value as u64, buffer);
     }
 }
 
-fn put_bytes(tag: u32, value: &[u8], buffer: &mut Vec<u8>) {
+fn put_bytes(tag: u32, value: &[u8], buffer: &mut impl BufMut) {
     if !value.is_empty() {
         encode_key(tag, WireType::LengthDelimited, buffer);
         encode_varint(value.len() as u64, buffer);
-        buffer.extend_from_slice(value);
+        buffer.put_slice(value);
     }
 }
 
