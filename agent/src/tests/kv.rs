@@ -35,14 +35,19 @@ async fn a_transaction_that_only_reads_does_not_enter_the_log() {
     let range = RequestOp { request: Some(Request::RequestRange(range)) };
     let reading = TxnRequest { success: vec![range.clone()], ..Default::default() };
     let (_, _, before) = member.http(http::Method::GET, "/metrics").await;
-    let read: TxnResponse = member.unary("KV/Txn", &reading).await.expect("accepted");
-    assert_eq!((read.succeeded, read.responses.len()), (true, 1));
+    // A new member also proposes a few entries of its own.
+    const READS: u64 = 20;
+    for _ in 0..READS {
+        let read: TxnResponse = member.unary("KV/Txn", &reading).await.expect("accepted");
+        assert_eq!((read.succeeded, read.responses.len()), (true, 1));
+    }
     let (_, _, after) = member.http(http::Method::GET, "/metrics").await;
-    let applied = |page: &str| {
+    let applied = |page: &str| -> u64 {
         let name = "etcd_server_proposals_applied_total ";
-        page.lines().find(|line| line.starts_with(name)).map(str::to_owned).expect("the gauge")
+        let value = page.lines().find_map(|line| line.strip_prefix(name)).expect("the gauge");
+        value.parse().expect("a number")
     };
-    assert_eq!(applied(&before), applied(&after));
+    assert!(applied(&after) - applied(&before) < READS / 2, "{after}");
     let put = PutRequest { key: "k".into(), value: "w".into(), ..Default::default() };
     let put = RequestOp { request: Some(Request::RequestPut(put)) };
     let writing = TxnRequest { success: vec![put, range], ..Default::default() };
