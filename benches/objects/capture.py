@@ -36,13 +36,16 @@ TEMPLATES = [
     ("Helm release", 1, f"secrets/{NAMESPACE}/sh.helm"),
 ]
 
+# Kubernetes' example of encryption at rest covers these resources.
+ENCRYPTED = ("secrets/", "configmaps/")
+
 # The bytes that the generator varies are in group 1. A time is a varint of seconds, of which the low 14 bits vary.
 VARIABLES = [
-    ("payload", rb"H4sI([A-Za-z0-9+/]{1000,})"),
     ("hex", rb"([0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12})"),
     ("hex", rb"(?:sha256:|containerd://|\x12@)([0-9a-f]{64})"),
     ("name", rb"(?:team|worker|web|checkout)-([b-df-hj-np-tv-z2-9]{5})"),
     ("name", rb"(?:web|checkout)-[bcdf4-9]{8,10}-([b-df-hj-np-tv-z2-9]{5})"),
+    ("word", rb"(%s)" % "|".join(map(re.escape, manifests.CHOSEN_WORDS)).encode()),
     ("time", rb"\x08([\x80-\xff]{2})[\x80-\xff]{2}[\x06\x07]\x10"),
 ]
 
@@ -52,9 +55,15 @@ def main():
         plane = ControlPlane(stack)
         create_objects(plane)
         values = [wait(name, lambda: plane.stored(prefix)) for name, _, prefix in TEMPLATES]
+    write_templates(values)
+
+
+def write_templates(values):
     lines = []
-    for (name, percent, _), value in zip(TEMPLATES, values):
-        lines.append(json.dumps({"name": name, "percent": percent, "bytes": len(value), "variables": variables(value)}))
+    for (name, percent, prefix), value in zip(TEMPLATES, values):
+        is_encrypted = prefix.startswith(ENCRYPTED)
+        template = {"name": name, "percent": percent, "bytes": len(value), "is_encrypted": is_encrypted}
+        lines.append(json.dumps({**template, "variables": [] if is_encrypted else variables(value)}))
         print(f"| {name} | {len(value):,} | {percent} % |")
     Path(__file__).with_name("templates.bin").write_bytes(b"".join(values))
     Path(__file__).with_name("templates.json").write_text("[\n" + ",\n".join(lines) + "\n]\n")

@@ -17,6 +17,11 @@ SETTINGS = dict(
     CACHE_URL="redis://cache:6379/0", OTEL_EXPORTER_OTLP_ENDPOINT="http://collector.monitoring:4317",
     JAVA_TOOL_OPTIONS="-XX:MaxRAMPercentage=75 -XX:+ExitOnOutOfMemoryError", REQUEST_TIMEOUT="30s",
 )
+# Texts that an application's authors choose, and that other applications therefore do not share.
+CHOSEN_WORDS = [
+    *SETTINGS, *(value for value in SETTINGS.values() if len(value) > 4), "POD_NAME", "registry.example", "shop", "team-",
+    "web", "checkout", "proxy", "logs", "settings", "/livez", "/readyz", "--listen", "--config", "config.yaml", "service-",
+]
 
 
 def digest(text):

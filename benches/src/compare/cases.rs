@@ -35,7 +35,7 @@ const NO_WORSE: Option<Bar> = Some(Bar::new(1.0, 1.0));
 const P99_OFFERED: Option<Bar> = Some(Bar::new(1.0, 0.5));
 const CPU_LONG_PUT: Option<Bar> = Some(Bar::new(0.285, 0.285));
 const CPU_KUBERNETES: Option<Bar> = Some(Bar::new(0.2, 0.2));
-const DISK_OBJECTS: Option<Bar> = Some(Bar::new(0.5, 0.5));
+const DISK_OBJECTS: Option<Bar> = Some(Bar::new(0.8, 0.8));
 
 /// The keys and values that a case works on. Neighbouring cases with the same dataset share their clusters.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -384,12 +384,12 @@ pub fn bulk(endpoints: Vec<String>, keys: u64) -> Workload {
     }
 }
 
-/// Loads `gigabytes` of values of `value_bytes` each, in transactions. Only the first endpoint is used: through all of
+/// Loads `gigabytes` of random values of `value_bytes` each, in transactions. Only the first endpoint is used: through all of
 /// them, the clients of the fastest member would leave the slowest ever further behind.
 pub fn bulk_by_size(mut endpoints: Vec<String>, gigabytes: f64, value_bytes: usize) -> Workload {
     endpoints.truncate(1);
     let keys = (gigabytes * 1e9 / value_bytes as f64) as u64;
-    Workload { value_bytes, ..bulk(endpoints, keys) }
+    Workload { value_bytes, content: Content::Random, ..bulk(endpoints, keys) }
 }
 
 /// 100 clients that work on the keys that `loaded` has stored. For [`crate::load::run_during`].

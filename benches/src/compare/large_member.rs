@@ -5,7 +5,7 @@ use std::process::Command;
 use std::time::Instant;
 use std::{fs, io};
 
-use anyhow::{Result, ensure};
+use anyhow::{Context as _, Result, ensure};
 
 use crate::compare::cluster::Cluster;
 use crate::compare::footprint::MB;
@@ -70,7 +70,12 @@ fn one(bench: &Bench, server: &Server, note: &mut dyn FnMut(&'static str, f64)) 
     note("memory, MB", cluster.memory()?.resident_bytes as f64 / MB);
     note("disk, MB", cluster.disk_bytes()? as f64 / MB);
 
-    let (report, bytes) = load::run_during(&puts, || client::snapshot(endpoint, &mut io::sink()))?;
+    let (report, (bytes, first_byte)) = load::run_during(&puts, || {
+        let (started, mut sink) = (Instant::now(), FirstWrite(None));
+        let bytes = client::snapshot(endpoint, &mut sink)?;
+        Ok((bytes, sink.0.context("the snapshot is empty")? - started))
+    })?;
+    note("first byte of the snapshot, s", first_byte.as_secs_f64());
     note("snapshot beside puts, s", report.seconds);
     note("snapshot, MB", bytes as f64 / MB);
     note("put p99 during the snapshot, ms", report.p99_us / 1e3);
@@ -90,6 +95,20 @@ fn one(bench: &Bench, server: &Server, note: &mut dyn FnMut(&'static str, f64)) 
         note("restore, s", restore(server, &file)?);
     }
     Ok(fs::remove_file(file)?)
+}
+
+/// Discards everything, and keeps the time of the first write.
+struct FirstWrite(Option<Instant>);
+
+impl io::Write for FirstWrite {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.0.get_or_insert_with(Instant::now);
+        Ok(bytes.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
 }
 
 /// Restores a snapshot file into a directory beside it, and returns the seconds taken.

@@ -1,10 +1,14 @@
 //! Runs the load cases: in each round, every server takes one turn per case.
 
+use std::collections::BTreeMap;
+use std::fs;
+
 use anyhow::{Context as _, Result, ensure};
 
 use crate::compare::bars::Better;
 use crate::compare::cases::{self, Dataset, Spec};
 use crate::compare::cluster::Cluster;
+use crate::compare::database_file;
 use crate::compare::figure::Figure;
 use crate::compare::options::Bench;
 use crate::compare::outcome::{CaseOutcome, Outcome, RoundResult};
@@ -30,7 +34,7 @@ fn run_on_dataset(
     specs: &[&Spec],
     outcome: &mut Outcome,
 ) -> Result<()> {
-    let clusters = start(bench, members, specs[0].dataset)?;
+    let clusters = start(bench, members, specs[0].dataset, outcome)?;
     let mut measured: Vec<_> = specs.iter().map(|spec| empty(spec, members)).collect();
     let group_size = if bench.options.together { clusters.len() } else { 1 };
     for round in 0..bench.options.rounds {
@@ -59,18 +63,34 @@ fn run_on_dataset(
     Ok(())
 }
 
-/// Starts one cluster per server, loads its keys and suspends it.
-fn start(bench: &Bench, members: usize, dataset: Dataset) -> Result<Vec<Cluster>> {
-    let mut clusters = Vec::new();
+/// Starts one cluster per server, loads its keys and suspends it. Notes the size of a database of objects.
+fn start(
+    bench: &Bench,
+    members: usize,
+    dataset: Dataset,
+    outcome: &mut Outcome,
+) -> Result<Vec<Cluster>> {
+    let (mut clusters, mut sizes) = (Vec::new(), BTreeMap::new());
     for server in &bench.servers {
         bench.say(format!("{members} x {}: starting, loading keys", server.kind.label()));
         let cluster = Cluster::start_for_load(bench, server, members)?;
-        if let Some(bulk) = dataset.bulk(&bench.options, cluster.endpoints()?) {
-            load_keys(&cluster, &cluster.authorize(bulk)?)?;
+        let (endpoints, mut value_bytes) = (cluster.endpoints()?, 0);
+        if let Some(bulk) = dataset.bulk(&bench.options, endpoints.clone()) {
+            value_bytes = load_keys(&cluster, &cluster.authorize(bulk)?)?.total_value_bytes;
         }
         cluster.wait_until_idle()?;
+        if dataset == Dataset::Objects {
+            let database = database_file::find(&cluster.directory(&endpoints[0])?)?;
+            sizes.insert(
+                server.kind,
+                vec![fs::metadata(database)?.len() as f64 / value_bytes as f64],
+            );
+        }
         cluster.pause();
         clusters.push(cluster);
+    }
+    if !sizes.is_empty() {
+        outcome.add(members, "loaded objects", "database bytes per value byte", sizes, None);
     }
     Ok(clusters)
 }

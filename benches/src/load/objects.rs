@@ -1,4 +1,4 @@
-//! Kubernetes objects: values that a kube-apiserver has stored, with new names, UIDs and times.
+//! Kubernetes objects: values that a kube-apiserver has stored, with new names, settings, UIDs and times.
 //!
 //! `benches/objects/capture.py` writes the templates.
 
@@ -18,7 +18,8 @@ const MIX_KEYS: usize = 100;
 const HEX: &[u8; 16] = b"0123456789abcdef";
 /// The characters of Kubernetes' generated names.
 const NAME: &[u8; 27] = b"bcdfghjklmnpqrstvwxz2456789";
-const BASE64: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+const LETTERS: &[u8; 26] = b"abcdefghijklmnopqrstuvwxyz";
+const ENCRYPTED_PREFIX: &[u8] = b"k8s:enc:aescbc:v1:key1:";
 const VARINT_CONTINUES: u8 = 0x80;
 
 /// The template and the stored value for each of [`MIX_KEYS`] keys.
@@ -39,6 +40,8 @@ static MIX: LazyLock<Vec<(Template, &'static [u8])>> = LazyLock::new(|| {
 struct Template {
     percent: usize,
     bytes: usize,
+    /// The API server encrypts such objects, so only the length is used.
+    is_encrypted: bool,
     variables: Vec<Variable>,
 }
 
@@ -58,10 +61,10 @@ enum VariableKind {
     Hex,
     /// The generated part of a name.
     Name,
+    /// A text that the application's authors chose, such as a setting.
+    Word,
     /// The low bytes of a varint of seconds.
     Time,
-    /// Compressed data in base64.
-    Payload,
 }
 
 /// The mean length of an object.
@@ -73,6 +76,11 @@ pub fn mean_bytes() -> usize {
 pub fn generate(number: u64, rng: &mut SmallRng) -> Vec<u8> {
     let (template, stored) = &MIX[number as usize % MIX_KEYS];
     let mut value = stored.to_vec();
+    if template.is_encrypted {
+        rng.fill_bytes(&mut value);
+        value[..ENCRYPTED_PREFIX.len()].copy_from_slice(ENCRYPTED_PREFIX);
+        return value;
+    }
     let mut identity = SmallRng::seed_from_u64(number);
     for variable in &template.variables {
         let first = variable.offsets[0]..variable.offsets[0] + variable.bytes;
@@ -80,8 +88,8 @@ pub fn generate(number: u64, rng: &mut SmallRng) -> Vec<u8> {
         match variable.kind {
             VariableKind::Hex => randomize(text, &mut identity, |byte| pick(HEX, byte)),
             VariableKind::Name => randomize(text, &mut identity, |byte| pick(NAME, byte)),
+            VariableKind::Word => randomize(text, &mut identity, |byte| pick(LETTERS, byte)),
             VariableKind::Time => randomize(text, rng, |byte| byte | VARINT_CONTINUES),
-            VariableKind::Payload => randomize(text, rng, |byte| pick(BASE64, byte)),
         }
         for &offset in &variable.offsets[1..] {
             value.copy_within(first.clone(), offset);
@@ -124,9 +132,21 @@ mod tests {
             let [first, second, other] =
                 [number, number, number + MIX_KEYS as u64].map(|key| generate(key, &mut rng));
             assert_ne!(first, second);
-            assert_eq!(uid(&first), uid(&second));
-            assert_ne!(uid(&first), uid(&other));
+            if !first.starts_with(ENCRYPTED_PREFIX) {
+                assert_eq!(uid(&first), uid(&second));
+                assert_ne!(uid(&first), uid(&other));
+            }
         }
+    }
+
+    #[test]
+    fn a_quarter_of_the_bytes_is_encrypted_and_keys_share_no_settings() {
+        let mut rng = SmallRng::seed_from_u64(1);
+        let values: Vec<_> = (0..MIX_KEYS as u64).map(|key| generate(key, &mut rng)).collect();
+        let encrypted = values.iter().filter(|value| value.starts_with(ENCRYPTED_PREFIX));
+        assert_eq!(encrypted.map(Vec::len).sum::<usize>() / mean_bytes(), 25);
+        let has_setting = |bytes: &[u8]| bytes.windows(9).any(|text| text == b"LOG_LEVEL");
+        assert!(has_setting(VALUES) && !has_setting(&values.concat()));
     }
 
     #[test]
