@@ -23,6 +23,11 @@ const BUFFERED_BYTES_MAX: usize = 66 << 10;
 /// Buffer capacity kept between polls, in bytes: enough for a lone client's responses.
 const MEMORY_BYTES_KEPT: usize = 1 << 10;
 
+/// Unused bytes at the start of a full-size buffer. Without them, both the copy into the buffer and the copy into a TLS
+/// record would land a few bytes after their source's offset in a page. glibc's `rep movsb` is twenty times slower on AMD
+/// Zen then, which doubles the cost of a long response.
+const LEAD_BYTES: usize = 128;
+
 /// A buffered stream, shared between the HTTP/2 library and the code that drives the connection. Only the connection's
 /// task takes the lock.
 #[derive(Debug)]
@@ -32,7 +37,7 @@ pub struct WriteCoalescer<S>(Arc<Mutex<Buffered<S>>>);
 struct Buffered<S> {
     stream: S,
     bytes: Vec<u8>,
-    /// How many of `bytes` have been written.
+    /// How many of `bytes` have been written, or are [`LEAD_BYTES`].
     written: usize,
     /// The inner stream has been written to since its last flush.
     is_unflushed: bool,
@@ -69,18 +74,27 @@ impl<S: AsyncWrite + Unpin> Buffered<S> {
     /// Makes space for `count` more bytes, draining the buffer first if needed. Returns false if `count` is too large
     /// to buffer.
     fn poll_capacity(&mut self, context: &mut Context<'_>, count: usize) -> Poll<io::Result<bool>> {
-        if self.bytes.len() + count > BUFFERED_BYTES_MAX {
+        let is_full_size = self.bytes.capacity() > MEMORY_BYTES_KEPT;
+        let lead_bytes = if is_full_size { LEAD_BYTES } else { 0 };
+        if self.bytes.len() - lead_bytes + count > BUFFERED_BYTES_MAX {
             ready!(self.poll_drain(context))?;
         }
         if self.bytes.capacity() < self.bytes.len() + count && count <= BUFFERED_BYTES_MAX {
-            let room = if count <= MEMORY_BYTES_KEPT && self.bytes.is_empty() {
-                MEMORY_BYTES_KEPT
+            if count <= MEMORY_BYTES_KEPT && self.bytes.is_empty() {
+                self.bytes.reserve_exact(MEMORY_BYTES_KEPT);
             } else {
-                BUFFERED_BYTES_MAX
-            };
-            self.bytes.reserve_exact(room - self.bytes.len());
+                self.grow_to_full_size();
+            }
         }
         Poll::Ready(Ok(count <= BUFFERED_BYTES_MAX))
+    }
+
+    fn grow_to_full_size(&mut self) {
+        let mut bytes = Vec::with_capacity(LEAD_BYTES + BUFFERED_BYTES_MAX);
+        bytes.resize(LEAD_BYTES, 0);
+        bytes.extend_from_slice(&self.bytes);
+        self.bytes = bytes;
+        self.written += LEAD_BYTES;
     }
 
     /// Writes what is held.
