@@ -90,8 +90,13 @@ pub async fn distribute(deployment: &Deployment, survey: &Survey) -> Result<(), 
     all_succeeded(outcomes).and(published)
 }
 
-/// The risk of restoring with an organisation's CA in a directory that has no records of the earlier cluster.
+/// The risk of restoring with the earlier cluster's CA, if the directory may lack some of that cluster's revocations.
 pub fn revival_risk(deployment: &Deployment) -> Result<Option<String>, Failure> {
+    if deployment.state.cluster_id.is_some() && deployment.record.is_none() {
+        let risk = "no host has the record of revocations, so certificates that only another copy of tls has revoked \
+                    work again; restore with the copy that was used last, or revoke them again";
+        return Ok(Some(risk.to_owned()));
+    }
     if deployment.file.ca.is_none() || deployment.state.cluster_id.is_some() {
         return Ok(None);
     }

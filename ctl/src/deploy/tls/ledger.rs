@@ -123,6 +123,14 @@ impl Ledger<'_> {
         self.unexpired(&self.revoked_directory())
     }
 
+    /// The names that have an unexpired certificate which is not revoked.
+    ///
+    /// # Errors
+    /// When the record cannot be read.
+    pub fn issued_names(&self) -> Result<Vec<String>, Failure> {
+        Ok(self.records()?.issued.into_keys().collect())
+    }
+
     /// The whole record.
     ///
     /// # Errors

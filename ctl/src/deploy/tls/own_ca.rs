@@ -124,6 +124,10 @@ mod tests {
         let [leaked, app] = ["leaked", "app"].map(issue);
         let backup = pki.host_files(&member).unwrap().remove("tls/backup.pem").unwrap();
         pki.revoke("leaked").unwrap();
+        // As in a copy that knows the host only from another copy's record.
+        let peer = pki.peers().unwrap().files("10.0.0.1").unwrap();
+        [peer.cert, peer.key].into_iter().for_each(|path| std::fs::remove_file(path).unwrap());
+        assert!(pki.peers().unwrap().names().unwrap().is_empty());
         pki.erase().unwrap();
 
         let pki = create();

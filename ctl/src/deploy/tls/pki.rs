@@ -182,7 +182,9 @@ impl Pki {
         files::remove_directory(&self.directory.join("hosts"))?;
         files::remove(&self.directory.join("root.env"))?;
         if self.clients.has_own_ca() {
-            for member in self.peers()?.names()? {
+            // The directory has no key of a host that another copy has added.
+            let recorded = self.peers()?.ledger().issued_names()?;
+            for member in self.peers()?.names()?.into_iter().chain(recorded) {
                 self.revoke(&member)?;
             }
         } else {
