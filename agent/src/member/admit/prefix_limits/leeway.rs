@@ -17,7 +17,7 @@ const LEEWAY_BYTES_MIN: u64 = 1 << 20;
 #[derive(Debug, Default)]
 pub(super) struct Leeway {
     lowest_bytes: BTreeMap<Vec<u8>, u64>,
-    /// The store's `limits_version`. A change of the limits begins every leeway anew, which also bounds the map.
+    /// The store's `limits_version`. A change of the limits begins every leeway again, which also bounds the map.
     version: u64,
 }
 
