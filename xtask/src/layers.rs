@@ -86,7 +86,7 @@ const STORE: &Layers = &[
 ];
 
 const STORAGE: &Layers = &[
-    (&["position", "REPLACE_IF_QUORUM"], PeerImports::Forbidden),
+    (&["compression", "position", "REPLACE_IF_QUORUM"], PeerImports::Forbidden),
     (&["log"], PeerImports::Forbidden),
     (&["backend"], PeerImports::Forbidden),
     (&["snapshot", "export", "data_dir"], PeerImports::Forbidden),
@@ -111,12 +111,14 @@ const STORAGE_SQLITE: &Layers = &[
 
 const STORAGE_SCHEMA: &Layers = &[
     (&["names", "table"], PeerImports::Forbidden),
+    (&["compressed"], PeerImports::Forbidden),
     (&["checksum"], PeerImports::Forbidden),
     (&["digest", "summaries"], PeerImports::Forbidden),
     (&["tables"], PeerImports::Forbidden),
     (&["meta", "rows"], PeerImports::Forbidden),
     (&["auth", "v2", "lease_checkpoints"], PeerImports::Forbidden),
     (&["limits"], PeerImports::Forbidden),
+    (&["compressed_format"], PeerImports::Forbidden),
     (&["migration", "connection"], PeerImports::Forbidden),
 ];
 

@@ -306,6 +306,8 @@ pub struct Tuning {
     pub memory_bytes: u64,
     /// Memory for the values of live keys, in bytes.
     pub value_cache_bytes: u64,
+    /// Compress new data also in a data directory that an earlier release created.
+    pub compresses_data: bool,
     /// How late elections and restarts may make a lease expire; `None` turns lease checkpoints off.
     pub lease_checkpoint_interval: Option<Duration>,
     /// Lease checkpoints count after a restart too.

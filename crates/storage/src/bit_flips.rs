@@ -1,4 +1,4 @@
-//! A seeded sweep of 1,200 flipped bits. Every read must return what was written or fail, and nothing may panic.
+//! A seeded sweep of 1,600 flipped bits. Every read must return what was written or fail, and nothing may panic.
 
 use std::fs;
 use std::ops::ControlFlow;
@@ -11,6 +11,7 @@ use store::{AuthChange, Change, History, LeaseId, MemberId, Options, Revision};
 use tempfile::TempDir;
 
 use crate::backend::tests::{batch, directory, flush, image, open, row};
+use crate::compression::{self, tests::text};
 use crate::faulty_files::{Faulty, Unsynced};
 use crate::sample::{self, COMPACTED, FIRST_KEPT, LAST, watched, written};
 use crate::{
@@ -24,10 +25,17 @@ const SCHEMA_FLIPS: usize = 200;
 const RUNNING_FLIPS: usize = 200;
 const WRITE_AHEAD_FLIPS: usize = 50;
 const LOG_FLIPS: usize = 300;
+const COMPRESSED_ROW_FLIPS: usize = 100;
 const IDENTITY_FLIPS: usize = 100;
 const _: () = assert!(
-    AT_REST_FLIPS + SCHEMA_FLIPS + RUNNING_FLIPS + WRITE_AHEAD_FLIPS + LOG_FLIPS + IDENTITY_FLIPS
-        == 1_200
+    AT_REST_FLIPS
+        + SCHEMA_FLIPS
+        + RUNNING_FLIPS
+        + WRITE_AHEAD_FLIPS
+        + 2 * LOG_FLIPS
+        + COMPRESSED_ROW_FLIPS
+        + IDENTITY_FLIPS
+        == 1_600
 );
 
 const PAGE_BYTES: usize = 4096;
@@ -142,6 +150,16 @@ fn page_header_flips_in_a_stopped_member_are_detected_or_harmless() {
 fn schema_flips_are_detected_or_harmless() {
     let original = written();
     flip_at_rest(&original, &Flip::choose(schema_text(&original), SCHEMA_FLIPS));
+}
+
+#[test]
+fn flips_in_compressed_rows_are_detected_or_harmless() {
+    let original = written();
+    let bytes = fs::read(database(&original)).unwrap();
+    let frames = (0..bytes.len()).filter(|at| compression::is_frame(&bytes[*at..]));
+    // The headers of a frame and of its block, and the beginning of the data.
+    let offsets = frames.flat_map(|start| start..start + 40);
+    flip_at_rest(&original, &Flip::choose(offsets, COMPRESSED_ROW_FLIPS));
 }
 
 /// Applies each flip to a copy of a closed database, then reads it, writes to it and reads it again.
@@ -280,6 +298,49 @@ fn raft_log_flips_never_yield_wrong_entries() {
                 }
             }
         }
+    }
+}
+
+#[test]
+fn flips_in_compressed_log_records_are_detected_at_a_start_and_by_a_read() {
+    let options = || LogOptions {
+        segment_bytes: 64 << 10,
+        tail_cache_bytes_max: 0,
+        ..LogOptions::new("/log")
+    };
+    let open = |fs: &Faulty| Log::open_in(Arc::new(fs.clone()), options());
+    let entry = |index: u64| LogRecord {
+        position: LogPosition::new(1, index),
+        kind: 1,
+        payload: text(index % 3, 1_000).into(),
+    };
+    let (entries, original) = ((0..20).map(entry).collect::<Vec<_>>(), Faulty::default());
+    let (log, _) = open(&original).unwrap();
+    for batch in entries.chunks(10) {
+        let (sender, synced) = mpsc::channel();
+        log.append(batch.to_vec(), Box::new(move |outcome| sender.send(outcome).unwrap()));
+        synced.recv().unwrap().unwrap();
+    }
+    // A later write, so that no damage can pass for a torn one.
+    log.save_vote("vote".into(), Box::new(Result::unwrap));
+    log.close();
+    let path = &original.paths(".wal")[0];
+    let whole = original.contents(path);
+    let frames: Vec<_> =
+        (0..whole.len()).filter(|at| compression::is_frame(&whole[*at..])).collect();
+    assert_eq!(frames.len(), 2);
+    // A record header has 40 bytes.
+    let offsets = frames.iter().flat_map(|frame| frame - 40..frame + 200);
+    for flip in Flip::choose(offsets, LOG_FLIPS) {
+        let fs = original.after_crash(Unsynced::Kept);
+        let (running, _) = open(&fs).unwrap();
+        let mut bytes = fs.contents(path);
+        bytes[flip.0] ^= 1 << flip.1;
+        fs.set_contents(path, bytes);
+        let read = running.read(0, u64::MAX, u64::MAX).err();
+        assert!(matches!(read, Some(LogError::Corrupt { .. })), "{flip:?}: {read:?}");
+        running.close();
+        assert!(matches!(open(&fs).err(), Some(LogError::Corrupt { .. })), "{flip:?}");
     }
 }
 

@@ -12,7 +12,7 @@
 //! - [`DataDir`]: lock, identity and the pinned incarnations of peers.
 //! - [`StagedDir`], [`DatabaseBuilder`]: a data directory and a database built from imported or restored data.
 //!
-//! The layers, lowest first: `position`; `log`; `backend`; then `snapshot`, `export` and `data_dir`. `backend` and
+//! The layers, lowest first: `compression` and `position`; `log`; `backend`; then `snapshot`, `export` and `data_dir`. `backend` and
 //! `data_dir` list their own layers. `cargo xtask lint` checks that no module uses a higher layer.
 
 #![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests run on the real host"))]
@@ -24,6 +24,7 @@ const REPLACE_IF_QUORUM: &str = "if the other members have a quorum, replace thi
 mod backend;
 #[cfg(test)]
 mod bit_flips;
+mod compression;
 mod data_dir;
 mod export;
 #[cfg(test)]

@@ -11,7 +11,8 @@ use store::{
 };
 use tempfile::TempDir;
 
-use crate::backend::tests::{batch, directory, open, row};
+use crate::backend::tests::{batch, directory, open, row, row_with};
+use crate::compression::tests::text;
 use crate::{Backend, BackendError, BackendOptions, Batch};
 
 /// Compaction has removed the rows before this main revision.
@@ -47,8 +48,17 @@ pub fn watched(place: &TempDir) -> (Backend, mpsc::Receiver<BackendError>) {
     (backend, fatal)
 }
 
+/// Some rows are compressed: one into its `version` row, and one into a row with a tail.
+fn sample_row(main: i64) -> Change {
+    match main % 40 {
+        11 => row_with(main, &text(main.cast_unsigned(), 1_500)),
+        31 => row_with(main, &text(main.cast_unsigned(), 4_500)),
+        _ => row(main, value_bytes(main)),
+    }
+}
+
 fn batches() -> Vec<Batch> {
-    let mut changes: Vec<_> = (2..=LAST).map(|main| row(main, value_bytes(main))).collect();
+    let mut changes: Vec<_> = (2..=LAST).map(sample_row).collect();
     let leases = (1..5).chain([i64::MIN, i64::MAX]);
     changes.extend(leases.map(|id| Change::Lease { id: LeaseId(id), ttl_s: 60 }));
     let mut tree = Tree::default();

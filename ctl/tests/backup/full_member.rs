@@ -12,7 +12,8 @@ pub async fn a_member_with_a_full_disk_gives_a_snapshot_and_a_backup(server: Ser
     cluster.all_ready().await;
     let fixture = Fixture::of(cluster);
     disk.fill();
-    let value = "x".repeat(50_000);
+    // Random letters, so that compression leaves most of them.
+    let value: String = (0..50_000).map(|_| rand::random_range('a'..='z')).collect();
     until("the member sheds its clients", || {
         // The write may meet a leadership transfer.
         fixture.command(0, &format!("put a {value}")).output().unwrap();

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use crate::clients::record::without_filler;
 use crate::cluster::Cluster;
 use crate::contents::Contents;
 use crate::lineage;
@@ -41,7 +42,7 @@ impl Survival {
     pub fn has_lost_write(&self, cluster: u64, key: &str, value: &str, revision: i64) -> bool {
         let keys = self.surviving.as_ref().and_then(|(_, contents)| contents.keys.as_ref());
         let is_present = keys.and_then(|keys| keys.get(key.as_bytes())).is_some_and(|pair| {
-            pair.mod_revision == revision && pair.value.trim_ascii_end() == value.as_bytes()
+            pair.mod_revision == revision && without_filler(&pair.value) == value.as_bytes()
         });
         revision > self.last_revision(cluster) && !is_present
     }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use quorate_tests::{
     Cluster, ClusterConfig, Server, Suite, WebRequest, cases, eventually, eventually_every, fetch,
-    pb,
+    noise, pb,
 };
 
 use crate::admin::manager::MockServiceManager;
@@ -29,7 +29,7 @@ fn fill(txn: usize) -> pb::TxnRequest {
     let put = |key: usize| pb::RequestOp {
         request: Some(pb::Request::Put(pb::PutRequest {
             key: format!("k{txn:04}-{key:04}").into_bytes().into(),
-            value: vec![b'v'; 1000].into(),
+            value: noise(1000),
             ..Default::default()
         })),
     };

@@ -5,17 +5,16 @@ use std::io::{Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use bytes::Bytes;
 use quorate_tests::{
     Client, Cluster, ClusterConfig, Member, MemberFlags, Port, Server, Tmpfs, WebRequest,
-    eventually_within, fetch, pb,
+    eventually_within, fetch, noise, pb,
 };
 
 /// Deadline for a member to exit when it refuses to start.
 const EXIT_TIMEOUT: Duration = Duration::from_secs(15);
 
 fn put(number: usize) -> pb::PutRequest {
-    let value = Bytes::from(vec![b'v'; 500]);
+    let value = noise(500);
     pb::PutRequest { key: format!("k/{number:05}").into(), value, ..Default::default() }
 }
 
@@ -144,7 +143,7 @@ pub async fn a_full_disk_loses_nothing(server: Server) {
             return Some(());
         }
         let mut request = put(acknowledged);
-        request.value = Bytes::from(vec![b'x'; 1_000_000]);
+        request.value = noise(1_000_000);
         match client.put(request).await {
             Ok(_) => {
                 acknowledged += 1;
@@ -179,7 +178,7 @@ pub async fn backup_needs_no_disk_space(server: Server) {
     let client = member.client();
     for number in 0..16 {
         let mut request = put(number);
-        request.value = Bytes::from(vec![b'x'; 1_000_000]);
+        request.value = noise(1_000_000);
         client.put(request).await.unwrap();
     }
     assert!(backup(&client).await.is_ok_and(|bytes| bytes > 16_000_000));
@@ -237,7 +236,7 @@ pub async fn leader_with_a_full_disk_transfers_leadership(server: Server) {
     eventually_within(Duration::from_secs(60), "another member leads", async || {
         number += 1;
         let mut request = put(number);
-        request.value = Bytes::from(vec![b'x'; 50_000]);
+        request.value = noise(50_000);
         // Writes may fail until leadership has moved.
         let _ = other.put(request).await;
         let leader = other.status(pb::Empty {}).await.ok()?.leader;
@@ -288,7 +287,7 @@ pub async fn two_full_disks_of_three_still_serve_deletions(server: Server) {
     cluster.all_ready().await;
 
     let client = cluster.members[2].client().with_timeout(Duration::from_secs(10));
-    let value = Bytes::from(vec![b'x'; 100_000]);
+    let value = noise(100_000);
     let deadline = Instant::now() + DEADLINE;
     let mut refusals = 0;
     for number in 0.. {
@@ -331,7 +330,7 @@ pub async fn snapshot_that_does_not_fit_waits_for_disk_space(server: Server) {
     let ballast = data_dir.join("ballast");
     fs::write(&ballast, vec![1; 54 << 20]).unwrap();
     let (client, limit) = (cluster.members[1].client(), Duration::from_secs(60));
-    let value = Bytes::from(vec![b'x'; 100_000]);
+    let value = noise(100_000);
     for number in 0..KEYS {
         let request = pb::PutRequest { value: value.clone(), ..put(number) };
         eventually_within(limit, "a put", async || client.put(request.clone()).await.ok()).await;

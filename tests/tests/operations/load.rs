@@ -2,8 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use bytes::Bytes;
-use quorate_tests::{Client, Cluster, ClusterConfig, Server, eventually, pb};
+use quorate_tests::{Client, Cluster, ClusterConfig, Server, eventually, noise, pb};
 use tokio::task::JoinSet;
 
 /// The longest that a write may take during defragmentation: too short to hide an election.
@@ -12,7 +11,7 @@ const WRITE_MAX: Duration = Duration::from_secs(6);
 async fn write(client: &Client, number: usize) -> Duration {
     let request = pb::PutRequest {
         key: format!("k{:03}", number % 500).into(),
-        value: Bytes::from(vec![b'v'; 2_000]),
+        value: noise(2_000),
         ..Default::default()
     };
     let begin = Instant::now();

@@ -1,7 +1,8 @@
 //! The database sizes that members report.
 
-use bytes::Bytes;
-use quorate_tests::{Client, Cluster, ClusterConfig, Server, WebRequest, eventually, fetch, pb};
+use quorate_tests::{
+    Client, Cluster, ClusterConfig, Server, WebRequest, eventually, fetch, noise, pb,
+};
 
 const ROUNDS: usize = 100;
 /// A value size at which each row once took its own overflow page.
@@ -9,10 +10,10 @@ const VALUE_BYTES: usize = 1_100;
 /// The largest ratio of a defragmented file to the size in use.
 const SHARE_MAX: i64 = 2;
 
-async fn write(client: &Client, round: usize) -> i64 {
+async fn write(client: &Client) -> i64 {
     let put = |number| pb::PutRequest {
         key: format!("k{number:03}").into(),
-        value: Bytes::from(vec![round as u8; VALUE_BYTES]),
+        value: noise(VALUE_BYTES),
         ..Default::default()
     };
     let op = |number| pb::RequestOp { request: Some(pb::Request::Put(put(number))) };
@@ -34,8 +35,8 @@ pub async fn members_with_the_same_history_report_the_same_size_which_defragment
     let cluster = Cluster::start_steady(&server, ClusterConfig::of(3)).await;
     let client = cluster.client();
     let mut revision = 0;
-    for round in 0..ROUNDS {
-        revision = write(&client, round).await;
+    for _ in 0..ROUNDS {
+        revision = write(&client).await;
     }
     let in_use = client.status(pb::Empty {}).await.unwrap().db_size_in_use;
     assert!(in_use > (ROUNDS * 100 * VALUE_BYTES) as i64);

@@ -2,9 +2,8 @@
 
 use std::time::Duration;
 
-use bytes::Bytes;
 use quorate_tests::{
-    Client, Cluster, ClusterConfig, Server, Tmpfs, eventually, eventually_within, pb,
+    Client, Cluster, ClusterConfig, Server, Tmpfs, eventually, eventually_within, noise, pb,
 };
 use tonic::Code;
 
@@ -24,7 +23,7 @@ const CALL: Duration = Duration::from_secs(10);
 async fn put(client: &Client, number: usize) -> Result<i64, tonic::Status> {
     let put = |part| pb::PutRequest {
         key: format!("k/{number:05}/{part}").into(),
-        value: Bytes::from(vec![b'v'; 1_000]),
+        value: noise(1_000),
         ..Default::default()
     };
     let op = |part| pb::RequestOp { request: Some(pb::Request::Put(put(part))) };

@@ -29,8 +29,6 @@ pub fn add(suite: &mut Suite) {
     let no_release = std::env::var_os(VARIABLE).is_none().then(|| {
         format!("needs the build of the newest release in {VARIABLE}: run `cargo xtask test --all`")
     });
-    let names = ["rolling_upgrade_under_load_loses_nothing", "rollback_under_load_loses_nothing"];
-    in_both_directions(suite, names, no_release.clone(), rolling_replacement);
     let names = [
         "leader_of_the_newest_release_changes_a_mixed_membership",
         "our_leader_changes_a_mixed_membership",
@@ -38,6 +36,8 @@ pub fn add(suite: &mut Suite) {
     in_both_directions(suite, names, no_release.clone(), membership_changes);
     cases!(
         suite.on_ours(no_release.clone()),
+        rolling_upgrade_and_rollback_under_load_lose_nothing,
+        newest_release_refuses_compressed_data_and_keeps_it,
         limit_set_by_the_newest_release_is_enforced,
         limit_is_refused_beside_the_newest_release
     );
@@ -89,24 +89,67 @@ fn version_of(server: &Server) -> String {
     version.chars().take_while(|it| it.is_ascii_digit() || *it == '.').collect()
 }
 
+/// Only the directories of the earlier release can be rolled back: new ones are compressed.
+async fn rolling_upgrade_and_rollback_under_load_lose_nothing(ours: Server) {
+    let release = newest_release(&ours);
+    let shape = ClusterConfig::of(3).flag("--snapshot-count=100");
+    let mut cluster = Cluster::start(&release, shape).await;
+    let load = Load::start(&cluster, 1);
+    rolling_replacement(&mut cluster, &load, &ours).await;
+    rolling_replacement(&mut cluster, &load, &release).await;
+    check_consistency(&cluster, &load.stop().await).await;
+}
+
+/// A self-healing member must not take the new format for damage, and replace its data.
+async fn newest_release_refuses_compressed_data_and_keeps_it(ours: Server) {
+    let release = newest_release(&ours);
+    let value = "a value that shrinks ".repeat(1_000);
+    for creator in [&release, &ours] {
+        let mut cluster = Cluster::start(creator, ClusterConfig::of(1)).await;
+        let member = &mut cluster.members[0];
+        if creator.path == release.path {
+            restart_as(member, &ours).await;
+            member.client().put(put("plain", &value)).await.unwrap();
+            restart_as(member, &release).await;
+            member.flags_mut().extra.push("--enable-compression".to_owned());
+            restart_as(member, &ours).await;
+            member.flags_mut().extra.pop();
+        }
+        member.client().put(put("compressed", &value)).await.unwrap();
+        member.terminate();
+        member.exits_within(WAIT_TIMEOUT).await;
+        member.run_as(&release);
+        for flag in ["--self-healing=false", "--self-healing=true"] {
+            member.flags_mut().extra.push(flag.to_owned());
+            member.clear_log();
+            member.start();
+            assert!(!member.exits_within(WAIT_TIMEOUT).await.success());
+            assert!(member.log().contains("upgrade this member"), "{}", member.log());
+            member.flags_mut().extra.pop();
+        }
+        member.run_as(&ours);
+        member.start();
+        member.ready().await;
+        let request = pb::RangeRequest { key: "compressed".into(), ..Default::default() };
+        assert_eq!(member.client().range(request).await.unwrap().kvs[0].value, value.as_bytes());
+    }
+}
+
 /// Replaces three members one at a time while clients write, watch and hold a lease. After each replacement, the
 /// first and the last member lead in turn: while the cluster is mixed, that is one leader of each version.
-async fn rolling_replacement(from: Server, to: Server) {
-    let shape = ClusterConfig::of(3).flag("--snapshot-count=100");
-    let mut cluster = Cluster::start(&from, shape).await;
+async fn rolling_replacement(cluster: &mut Cluster, load: &Load, to: &Server) {
     let grant = pb::LeaseGrantRequest { ttl: LEASE_TTL_S, id: 0 };
     let lease = cluster.client().lease_grant(grant).await.unwrap().id;
     let leased = cluster.client().put(pb::PutRequest { lease, ..put(LEASED_KEY, "1") }).await;
     let mut watched_revision = leased.unwrap().header.unwrap().revision;
-    let load = Load::start(&cluster, 1);
     for index in 0..3 {
         // As etcd's clients do, the watcher resumes on a member that stays up.
         let watched = cluster.members[(index + 1) % 3].client();
         let mut watch = watch_load(&watched, watched_revision + 1).await;
         load.more_acknowledged(WRITES_PER_STEP, WAIT_TIMEOUT).await;
-        restart_as(&mut cluster.members[index], &to).await;
+        restart_as(&mut cluster.members[index], to).await;
         for leader in [0, 2] {
-            make_leader(&cluster, leader).await;
+            make_leader(cluster, leader).await;
             load.more_acknowledged(WRITES_PER_STEP, WAIT_TIMEOUT).await;
             for client in cluster.clients() {
                 renew(&client, lease).await;
@@ -123,7 +166,6 @@ async fn rolling_replacement(from: Server, to: Server) {
             }
         }
     }
-    check_consistency(&cluster, &load.stop().await).await;
 
     assert_eq!(read_leased_key(&cluster.client()).await.kvs[0].lease, lease);
     cluster.client().lease_revoke(pb::LeaseIdRequest { id: lease }).await.unwrap();

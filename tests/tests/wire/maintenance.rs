@@ -1,7 +1,6 @@
 //! Status, compaction, hashes, alarms, defragmentation, leadership, health.
 
-use bytes::Bytes;
-use quorate_tests::{Cluster, ClusterConfig, Server, eventually, pb};
+use quorate_tests::{Cluster, ClusterConfig, Server, eventually, noise, pb};
 use tonic::Code;
 
 use crate::wire::ask::{
@@ -131,7 +130,7 @@ pub async fn defragmentation_keeps_everything_and_has_no_header(server: Server) 
 
 pub async fn defragmentation_releases_compacted_space(server: Server) {
     let (_cluster, client) = one(&server).await;
-    let value = Bytes::from(vec![b'v'; 256 << 10]);
+    let value = noise(256 << 10);
     for number in 0..40 {
         let key = format!("k{number:02}").into();
         let request = pb::PutRequest { key, value: value.clone(), ..Default::default() };
@@ -184,7 +183,7 @@ pub async fn the_health_service_answers_for_the_empty_name(server: Server) {
 pub async fn a_full_quota_refuses_writes_and_says_so(server: Server) {
     // 2 MiB: more than an empty database of either system takes.
     let (_cluster, client) = one_with(&server, &["--quota-backend-bytes=2097152"]).await;
-    let value = Bytes::from(vec![b'v'; 400_000]);
+    let value = noise(400_000);
     let mut written = 0;
     let refusal = loop {
         let request = pb::PutRequest { value: value.clone(), ..put(&format!("k{written}"), "") };

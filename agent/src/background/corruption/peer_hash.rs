@@ -128,7 +128,7 @@ pub async fn of_member(
         Keyspace::V2 => PeerRequest::HashV2,
     };
     let question = Bytes::copy_from_slice(&revision.to_le_bytes());
-    let timeout = hash_timeout(node.backend().size_bytes());
+    let timeout = hash_timeout(node.data_bytes());
     decode(node.call_member(id, request as u8, question, timeout).await?)
 }
 

@@ -43,6 +43,9 @@ pub(super) const FLAGS: &[Flag] = &[
         "While this member is sick and another one serves, steer the clients that have other endpoints to those."),
     Flag::new("cluster-size", Kind::Integer { min: 0, max: 7 }, "0", Works,
         "Desired number of members; 0 uses the size of the StatefulSet or discovery token, if any."),
+    Flag::new("enable-compression", Kind::Bool, "false", Works,
+        "Compress new data in a data directory from release 0.5 or earlier. This is permanent, and ends the \
+         rollback to those releases. A directory that this release creates is always compressed."),
     Flag::new("join-seeds", Kind::Urls, "", Works,
         "Peer URLs to send join requests to. With --initial-cluster-state existing, a member with an empty \
          data directory joins automatically."),

@@ -30,7 +30,7 @@ impl DatabaseSize {
 
     fn new(data_bytes: u64, file_bytes: u64, free_page_bytes: u64) -> Self {
         let in_use_bytes = EMPTY_BYTES + data_bytes;
-        // The used pages can be smaller than the data until the next commit. Free pages are never scaled up.
+        // The used pages can be smaller than the data, through compression or until the next commit. Free pages are never scaled up.
         let used_page_bytes = file_bytes.saturating_sub(free_page_bytes).max(in_use_bytes);
         let free_bytes =
             u128::from(free_page_bytes) * u128::from(in_use_bytes) / u128::from(used_page_bytes);

@@ -2,6 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
+use storage::DatabaseBuilder;
+
 use crate::format::read::{ReadError, Row};
 use crate::format::source::Source;
 
@@ -10,7 +12,7 @@ use crate::format::source::Source;
 const WORST_RATIO: u64 = 2;
 /// Space reserved for the WAL, which is created at the first start.
 const WAL_RESERVE_BYTES: u64 = 8 << 20;
-/// Estimated overhead per row. A record is assumed to take `RECORD_EIGHTHS`/8 of its length on disk.
+/// Estimated overhead per row. A record is assumed to take `RECORD_EIGHTHS`/8 of its compressed length on disk.
 const ROW_BYTES: u64 = 64;
 const RECORD_EIGHTHS: u64 = 10;
 
@@ -38,7 +40,8 @@ pub(crate) fn shortage(
     let mut needed_bytes = WAL_RESERVE_BYTES;
     for row in source.rows()? {
         if let Row::Version { record, .. } = row? {
-            needed_bytes += ROW_BYTES + record.len() as u64 * RECORD_EIGHTHS / 8;
+            let stored_bytes = DatabaseBuilder::stored_bytes(&record) as u64;
+            needed_bytes += ROW_BYTES + stored_bytes * RECORD_EIGHTHS / 8;
         }
     }
     if needed_bytes > free_bytes {
@@ -63,8 +66,11 @@ mod tests {
         let place = tempfile::tempdir().expect("a directory");
         let mut writer = bolt::Writer::new(Cursor::new(Vec::new())).expect("memory");
         let mut bucket = writer.bucket(b"key").expect("a name");
-        for main in 2..202 {
-            let value = &[7; 50_000][..];
+        let mut noise = [0; 50_000];
+        aws_lc_rs::rand::fill(&mut noise).expect("random bytes");
+        for main in 2..222 {
+            // The last 20 values shrink to almost nothing.
+            let value = if main < 202 { &noise[..] } else { &[7; 50_000] };
             let view = RecordView { key: b"k", mod_revision: main, value, ..RecordView::default() };
             let record = Record::encode(&view);
             bucket.put(&revision(Revision::new(main, 0)), record.as_bytes()).expect("sorted");

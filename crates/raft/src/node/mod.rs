@@ -455,6 +455,11 @@ impl Node {
         self.shared.local.machine.compact_step(upto, rows_max)
     }
 
+    /// The size of the database, or of its data if compression has made the database smaller.
+    pub fn data_bytes(&self) -> u64 {
+        self.shared.pool.database_bytes()
+    }
+
     /// Whether compacted rows still have to be deleted, although they have left the index. Blocks briefly.
     pub fn has_rows_to_delete(&self) -> bool {
         self.shared.local.machine.has_rows_to_delete()

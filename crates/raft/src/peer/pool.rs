@@ -469,9 +469,11 @@ impl LinkPool {
         self.local.check(action)
     }
 
-    /// The size of this member's database, from which a receiver estimates the size of a snapshot.
+    /// The size of this member's database, or of its data if compression has made the database smaller. A receiver
+    /// estimates the size of a snapshot from it.
     pub(crate) fn database_bytes(&self) -> u64 {
-        self.local.machine.backend.size_bytes()
+        let machine = &self.local.machine;
+        machine.backend.size_bytes().max(machine.store.read(|store| store.bytes_in_use()))
     }
 
     /// See [`ForkDetector::declines_election`].

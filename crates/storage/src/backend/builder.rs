@@ -66,12 +66,17 @@ impl DatabaseBuilder {
         fs::create_dir_all(directory)
             .map_err(|error| BackendError::io("making", directory, error))?;
         let path = files::incoming_path(directory, NUMBER);
-        let connection = schema::create(&path)
+        let connection = schema::create(&path, true)
             .and_then(|connection| connection.begin().map(|()| connection))
             .map_err(|error| BackendError::sqlite("making", &path, &error))?;
         let (directory, unfinished) = (directory.to_owned(), UnfinishedFile(path));
         let writing_back = WriteBehind::default();
         Ok(Self { directory, connection, uncommitted_bytes: 0, writing_back, unfinished })
+    }
+
+    /// The length of a record in the database, without SQLite's overhead. Takes as long as compressing the record.
+    pub fn stored_bytes(record: &[u8]) -> usize {
+        rows::compressed_if_long(record).len()
     }
 
     /// Adds versions of keys, fastest in order of revision.
@@ -128,7 +133,7 @@ impl DatabaseBuilder {
         })
     }
 
-    /// Adds the v2 keys and their events. An unused tree adds nothing, so the database keeps format 1.
+    /// Adds the v2 keys and their events.
     ///
     /// # Errors
     /// On an I/O error.

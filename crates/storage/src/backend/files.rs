@@ -17,6 +17,8 @@ pub(super) const SQLITE_START: &[u8] = b"SQLite format 3\0";
 /// higher one read-only, which would look like a matter of permissions.
 const WRITE_VERSION_AT: usize = 18;
 const WRITE_VERSION_MAX: u8 = 2;
+/// Where the header has `user_version`, which is our format: four bytes, big endian.
+const FORMAT_AT: usize = 60;
 
 const PREFIX: &str = "state-";
 const SUFFIX: &str = ".db";
@@ -91,16 +93,30 @@ pub(super) fn current_state(directory: &Path) -> Result<Option<(u64, PathBuf)>, 
 /// If the header is invalid or cannot be read.
 pub(super) fn check(directory: &Path) -> Result<(), BackendError> {
     let Some((_, path)) = current_state(directory)? else { return Ok(()) };
-    let mut start = Vec::new();
-    let opened = fs::File::open(&path)
-        .and_then(|file| file.take(WRITE_VERSION_AT as u64 + 1).read_to_end(&mut start));
-    opened.map_err(|error| BackendError::io("opening", &path, error))?;
+    let start = read_start(&path, WRITE_VERSION_AT + 1)?;
     let is_writable = start.get(WRITE_VERSION_AT).is_some_and(|it| *it <= WRITE_VERSION_MAX);
     if start.is_empty() || (start.starts_with(SQLITE_START) && is_writable) {
         Ok(())
     } else {
         Err(BackendError::Corrupt { path, reason: "file is not a database".to_owned() })
     }
+}
+
+/// Whether the active database had the compressed format at its last checkpoint, or is yet to be created.
+pub(super) fn is_compressed(directory: &Path) -> Result<bool, BackendError> {
+    let Some((_, path)) = current_state(directory)? else { return Ok(true) };
+    let start = read_start(&path, FORMAT_AT + size_of::<i32>())?;
+    let format = start.get(FORMAT_AT..).and_then(|bytes| bytes.first_chunk());
+    Ok(format
+        .is_some_and(|bytes| i64::from(i32::from_be_bytes(*bytes)) >= schema::FORMAT_COMPRESSED))
+}
+
+/// The first `bytes` of a file, or all of a shorter one.
+fn read_start(path: &Path, bytes: usize) -> Result<Vec<u8>, BackendError> {
+    let mut start = Vec::new();
+    let read =
+        fs::File::open(path).and_then(|file| file.take(bytes as u64).read_to_end(&mut start));
+    read.map(|_| start).map_err(|error| BackendError::io("opening", path, error))
 }
 
 fn list(directory: &Path) -> Result<Vec<String>, BackendError> {
@@ -151,7 +167,7 @@ pub(super) fn remove_state(directory: &Path, number: u64) -> Result<(), BackendE
 
 fn make_empty(directory: &Path) -> Result<PathBuf, BackendError> {
     let incoming = incoming_path(directory, 1);
-    let connection = schema::create(&incoming)
+    let connection = schema::create(&incoming, true)
         .map_err(|error| BackendError::sqlite("making", &incoming, &error))?;
     drop(connection);
     make_current(directory, &incoming, 1)

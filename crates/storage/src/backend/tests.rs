@@ -16,6 +16,7 @@ use tempfile::TempDir;
 
 use super::*;
 use crate::backend::state::shared::Shared;
+use crate::compression::tests::noise;
 use crate::position::LogPosition;
 
 const DEADLINE: Duration = Duration::from_secs(20);
@@ -24,18 +25,29 @@ pub(crate) fn directory() -> TempDir {
     tempfile::tempdir().expect("a temporary directory")
 }
 
+/// A directory with an empty database of format 1, as release 0.5 creates it.
+pub(crate) fn uncompressed_directory() -> TempDir {
+    let place = directory();
+    schema::create(&files::state_path(place.path(), 1), false).unwrap().close().unwrap();
+    place
+}
+
 pub(crate) fn open(directory: &TempDir) -> Backend {
     Backend::open(BackendOptions::new(directory.path())).expect("the database opens")
 }
 
 pub(crate) fn row(main: i64, value_bytes: usize) -> Change {
+    row_with(main, &noise(main.cast_unsigned(), value_bytes))
+}
+
+pub(crate) fn row_with(main: i64, value: &[u8]) -> Change {
     let key = format!("key-{}", main % 100);
     let record = Record::encode(&RecordView {
         key: key.as_bytes(),
         create_revision: main,
         mod_revision: main,
         version: 1,
-        value: &vec![main as u8; value_bytes],
+        value,
         lease: LeaseId::NONE,
     });
     let revision = Revision::new(main, 0);
@@ -338,10 +350,10 @@ fn a_database_of_a_newer_release_is_refused() {
     let temporary = directory();
     open(&temporary).close();
     let connection = schema::open_writer(&files::state_path(temporary.path(), 1)).unwrap();
-    connection.pragma_update(None, "user_version", 4).unwrap();
+    connection.pragma_update(None, "user_version", 5).unwrap();
     drop(connection);
     let error = Backend::open(BackendOptions::new(temporary.path())).err().expect("refused");
-    assert!(matches!(error, BackendError::Version { version: 4, .. }), "{error}");
+    assert!(matches!(error, BackendError::Version { version: 5, .. }), "{error}");
 }
 
 impl Shared {

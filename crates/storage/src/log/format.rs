@@ -9,8 +9,10 @@ pub const ENTRY_BYTES_MAX: usize = 16 << 20;
 
 /// First bytes of a segment header's payload.
 pub(super) const MAGIC: [u8; 8] = *b"quorlog\x01";
-/// Format version this release writes, and the newest it reads.
-pub(super) const FORMAT_VERSION: u32 = 1;
+/// The format version of a segment without compressed entries.
+const FORMAT_PLAIN: u32 = 1;
+/// The format version of a segment that may have them, and the newest that this release reads.
+const FORMAT_COMPRESSED: u32 = 2;
 /// Records start at multiples of this, so that recovery can look for one anywhere.
 pub(super) const ALIGNMENT: usize = 8;
 
@@ -47,6 +49,8 @@ pub(super) enum Kind {
     /// Written whenever a log is opened: a random number that makes the chain of checksums differ
     /// from the one a torn write may have left behind. Every release skips it, so it serves as padding too.
     Opened = 8,
+    /// Several entries; see [`super::compressed`]. The position is that of the first.
+    Compressed = 9,
 }
 
 impl Kind {
@@ -60,6 +64,7 @@ impl Kind {
             6 => Self::Committed,
             7 => Self::Seal,
             8 => Self::Opened,
+            9 => Self::Compressed,
             _ => return None,
         })
     }
@@ -224,7 +229,8 @@ impl Summary {
     }
 
     /// Payload of the header of segment `sequence`.
-    pub fn encode(&self, sequence: u64) -> Vec<u8> {
+    pub fn encode(&self, sequence: u64, allows_compression: bool) -> Vec<u8> {
+        let version = if allows_compression { FORMAT_COMPRESSED } else { FORMAT_PLAIN };
         let flag = |present: bool, bit: u32| if present { bit } else { 0 };
         let flags = flag(self.committed.is_some(), HAS_COMMITTED)
             | flag(self.purged.is_some(), HAS_PURGED)
@@ -233,7 +239,7 @@ impl Summary {
         let vote = self.vote.as_deref().unwrap_or_default();
         let mut bytes = Vec::with_capacity(SUMMARY_VOTE_AT + vote.len());
         bytes.extend_from_slice(&MAGIC);
-        bytes.extend_from_slice(&FORMAT_VERSION.to_le_bytes());
+        bytes.extend_from_slice(&version.to_le_bytes());
         bytes.extend_from_slice(&flags.to_le_bytes());
         bytes.extend_from_slice(&sequence.to_le_bytes());
         for position in [self.committed, self.purged, self.last] {
@@ -250,7 +256,7 @@ impl Summary {
         }
         let u32_at = |at: usize| u32::from_le_bytes(bytes[at..at + 4].try_into().expect("four"));
         let version = u32_at(SUMMARY_VERSION_AT);
-        if version != FORMAT_VERSION {
+        if !matches!(version, FORMAT_PLAIN | FORMAT_COMPRESSED) {
             return Err(SummaryError::Newer(version));
         }
         if bytes[SUMMARY_SEQUENCE_AT..SUMMARY_COMMITTED_AT] != sequence.to_le_bytes() {
@@ -271,6 +277,11 @@ impl Summary {
             last: position(HAS_LAST, SUMMARY_LAST_AT),
         })
     }
+}
+
+/// Whether the segment with this valid header payload may hold compressed entries.
+pub(super) fn allows_compression(header_payload: &[u8]) -> bool {
+    header_payload[SUMMARY_VERSION_AT..SUMMARY_FLAGS_AT] == FORMAT_COMPRESSED.to_le_bytes()
 }
 
 /// `<sequence>-<first index>.wal`, decimal, padded so that names sort.
@@ -346,12 +357,13 @@ mod tests {
             purged: Some(LogPosition::new(0, 0)),
             last: Some(LogPosition::new(3, 4)),
         };
-        for summary in [full, Summary::default()] {
-            assert_eq!(Summary::decode(&summary.encode(8), 8), Ok(summary.clone()));
-            assert_eq!(Summary::decode(&summary.encode(8), 9), Err(SummaryError::Foreign));
-            let mut newer = summary.encode(8);
-            newer[SUMMARY_VERSION_AT] = 2;
-            assert_eq!(Summary::decode(&newer, 8), Err(SummaryError::Newer(2)));
+        for (summary, compresses) in [(full, true), (Summary::default(), false)] {
+            let mut encoded = summary.encode(8, compresses);
+            assert_eq!(Summary::decode(&encoded, 8), Ok(summary));
+            assert_eq!(allows_compression(&encoded), compresses);
+            assert_eq!(Summary::decode(&encoded, 9), Err(SummaryError::Foreign));
+            encoded[SUMMARY_VERSION_AT] = 3;
+            assert_eq!(Summary::decode(&encoded, 8), Err(SummaryError::Newer(3)));
         }
     }
 

@@ -36,7 +36,8 @@ pub(super) enum Job {
 }
 
 impl Job {
-    fn bytes(&self) -> usize {
+    /// The length of the entries that the job appends.
+    pub fn bytes(&self) -> usize {
         match self {
             Self::Append { records, .. } => records.iter().map(|record| record.payload.len()).sum(),
             _ => 0,

@@ -7,9 +7,11 @@ use std::sync::Arc;
 use bytes::Bytes;
 use host::files::{File, Fs};
 
+use super::compressed;
 use super::error::LogError;
 use super::format::{
-    ALIGNMENT, HEADER_BYTES, Header, Kind, Summary, SummaryError, is_intact, segment_sequence,
+    ALIGNMENT, HEADER_BYTES, Header, Kind, Summary, SummaryError, allows_compression, is_intact,
+    segment_sequence,
 };
 use super::view::{MARK_DISTANCE_BYTES, Mark, Segment, View};
 use super::window::Window;
@@ -25,6 +27,8 @@ pub(super) struct Recovered {
     pub checksum: u32,
     /// The last segment ends with a seal, or has no usable header: writing goes on in a new one.
     pub end: End,
+    /// The header of the last segment allows compressed entries.
+    pub allows_compression: bool,
     /// Segments that a purge which was interrupted left behind; nothing in them is needed.
     pub leftover: Vec<PathBuf>,
 }
@@ -70,6 +74,7 @@ pub(super) fn recover(
         chain: None,
         last_mark: 0,
         first_header: None,
+        allows_compression: false,
     };
     // Segments before a gap are either left over from an interrupted purge, or the missing segments were lost.
     // `check_start` tells which.
@@ -90,6 +95,7 @@ pub(super) fn recover(
         view: scan.view,
         checksum: scan.chain.unwrap_or_default(),
         end,
+        allows_compression: scan.allows_compression,
         leftover: files[..run].iter().map(|(_, path)| path.clone()).collect(),
     })
 }
@@ -102,12 +108,15 @@ struct Scan {
     last_mark: u64,
     /// `last` from the first segment's header: the last entry of the segments that no longer exist.
     first_header: Option<Option<LogPosition>>,
+    allows_compression: bool,
 }
 
 /// A record as it stands in a segment.
 struct Found {
     header: Header,
     payload: Bytes,
+    /// The position of the last entry of a compressed record, if its payload has a valid one.
+    last_entry: Option<LogPosition>,
     offset: u64,
 }
 
@@ -189,7 +198,15 @@ impl Scan {
         let (position, purged_before) = (found.header.position, self.purged_index());
         match found.header.kind {
             Kind::Header => self.take_header(sequence, path, found)?,
-            Kind::Entry => self.take_entry(sequence, path, found)?,
+            Kind::Entry => self.take_entries(sequence, path, found, position)?,
+            Kind::Compressed => {
+                let last = found.last_entry.ok_or_else(|| LogError::Corrupt {
+                    path: path.to_owned(),
+                    offset: found.offset,
+                    reason: "invalid number of compressed entries".to_owned(),
+                })?;
+                self.take_entries(sequence, path, found, last)?;
+            }
             Kind::Vote => self.summary.vote = Some(found.payload.clone()),
             Kind::Committed => self.summary.committed = Some(position),
             Kind::Purged => self.summary.purge(position),
@@ -235,10 +252,18 @@ impl Scan {
             });
         }
         self.summary = summary;
+        self.allows_compression = allows_compression(&found.payload);
         Ok(())
     }
 
-    fn take_entry(&mut self, sequence: u64, path: &Path, found: &Found) -> Result<(), LogError> {
+    /// Takes a record with the entries from its position up to `last`.
+    fn take_entries(
+        &mut self,
+        sequence: u64,
+        path: &Path,
+        found: &Found,
+        last: LogPosition,
+    ) -> Result<(), LogError> {
         let position = found.header.position;
         if let Some(last) = self.summary.last.filter(|last| last.index + 1 != position.index) {
             return Err(LogError::Corrupt {
@@ -247,10 +272,10 @@ impl Scan {
                 reason: format!("entry {position} follows entry {last}"),
             });
         }
-        self.summary.last = Some(position);
+        self.summary.last = Some(last);
         let segment =
             self.view.segments.get_mut(&sequence).expect("the current segment is in the map");
-        segment.index_max = segment.index_max.max(Some(position.index));
+        segment.index_max = segment.index_max.max(Some(last.index));
         if self.last_mark == 0 || found.offset >= self.last_mark + MARK_DISTANCE_BYTES {
             self.last_mark = found.offset;
             let mark = Mark { index: position.index, sequence, offset: found.offset };
@@ -289,6 +314,7 @@ fn read_record(
     Ok(payload.filter(|payload| is_intact(sequence, &header_bytes, payload)).map(|payload| Found {
         header,
         payload: keep(header.kind, payload),
+        last_entry: compressed::last_position(header.position, payload),
         offset,
     }))
 }
@@ -353,6 +379,7 @@ pub(super) fn nothing(tail_bytes_max: usize) -> Recovered {
         view: View::new(None, None, tail_bytes_max),
         checksum: 0,
         end: End::Sealed,
+        allows_compression: false,
         leftover: Vec::new(),
     }
 }

@@ -11,12 +11,13 @@ use host::Instant;
 use host::files::{BLOCK_BYTES, File, Fs, is_full};
 
 use super::blocks::Blocks;
+use super::compressed::{self, Run};
 use super::format::{Draft, Kind, SEAL_BYTES, Summary, encode, record_bytes, segment_name};
 use super::queue::{Job, JobBatch};
 use super::recovery::{End, Recovered};
 use super::spares::{Pace, Spare, write_zeros};
 use super::view::{MARK_DISTANCE_BYTES, Mark, Segment};
-use super::{FIRST_SEGMENT_BYTES, LogOptions, Shared, SyncObserver};
+use super::{FIRST_SEGMENT_BYTES, LogOptions, LogRecord, Shared, SyncObserver};
 use crate::position::LogPosition;
 
 /// The buffer's capacity after a batch below this size, bytes.
@@ -24,6 +25,9 @@ const BUFFER_BYTES_KEPT: usize = 1 << 20;
 
 /// A write of this many bytes is padded to the end of its last block. Shorter ones would fill segments with padding.
 const PADDED_BYTES_MIN: usize = BLOCK_BYTES;
+
+/// A shorter write is not compressed, because it takes a whole block anyway.
+const COMPRESSED_BYTES_MIN: usize = BLOCK_BYTES;
 
 /// The next segment is made longer when the log would fill more than this number of segments.
 const SEGMENTS_BEFORE_GROWTH: u64 = 8;
@@ -39,6 +43,8 @@ struct Active {
     index_max: Option<u64>,
     /// Where the last mark stands; 0 when the next entry needs one.
     last_mark: u64,
+    /// What the segment's header says.
+    allows_compression: bool,
 }
 
 /// A change of the marks, made visible when the batch is synced.
@@ -52,6 +58,7 @@ pub(super) struct Writer {
     shared: Arc<Shared>,
     directory: PathBuf,
     segment_bytes: u64,
+    compresses: bool,
     sync_observer: Option<SyncObserver>,
     active: Active,
     /// What the next segment header repeats.
@@ -83,6 +90,7 @@ impl Writer {
                 written: segment.end,
                 index_max: segment.index_max,
                 last_mark: 0,
+                allows_compression: recovered.allows_compression,
             },
             // A placeholder for the segment before the first one; `start` replaces it.
             None => Active {
@@ -93,6 +101,7 @@ impl Writer {
                 written: 0,
                 index_max: None,
                 last_mark: 0,
+                allows_compression: false,
             },
         };
         Self {
@@ -100,6 +109,7 @@ impl Writer {
             shared,
             directory: options.directory.clone(),
             segment_bytes: options.segment_bytes,
+            compresses: options.compresses,
             sync_observer: options.sync_observer.clone(),
             active,
             summary: recovered.summary.clone(),
@@ -217,10 +227,19 @@ impl Writer {
             self.put(&Draft { kind: Kind::Committed, tag: 0, position, payload: &[] })?;
             self.summary.committed = Some(position);
         }
-        let mut last_job = None;
+        let is_long = taken.jobs.iter().map(Job::bytes).sum::<usize>() > compressed_bytes_min();
+        // The entries of successive appends are compressed together.
+        let (mut entries, mut last_job) = (Vec::new(), None);
         for job in &taken.jobs {
-            last_job = self.put_job(job)?.or(last_job);
+            if let Job::Append { job, records, .. } = job {
+                entries.extend(records);
+                last_job = Some(*job);
+            } else {
+                self.put_entries(&std::mem::take(&mut entries), is_long)?;
+                last_job = self.put_job(job)?.or(last_job);
+            }
         }
+        self.put_entries(&entries, is_long)?;
         self.pad();
         Ok(last_job)
     }
@@ -237,12 +256,7 @@ impl Writer {
 
     fn put_job(&mut self, job: &Job) -> io::Result<Option<u64>> {
         match job {
-            Job::Append { job, records, .. } => {
-                for record in records {
-                    self.put_entry(record)?;
-                }
-                Ok(Some(*job))
-            }
+            Job::Append { .. } => unreachable!("`put_batch` collects the entries"),
             Job::Vote { vote, .. } => {
                 let position = LogPosition::default();
                 self.put(&Draft { kind: Kind::Vote, tag: 0, position, payload: vote })?;
@@ -267,16 +281,32 @@ impl Writer {
         }
     }
 
-    fn put_entry(&mut self, record: &super::LogRecord) -> io::Result<()> {
-        let index = record.position.index;
-        let offset = self.put(&Draft {
-            kind: Kind::Entry,
-            tag: record.kind,
-            position: record.position,
-            payload: &record.payload,
-        })?;
-        self.summary.last = Some(record.position);
-        self.active.index_max = self.active.index_max.max(Some(index));
+    fn put_entries(&mut self, mut entries: &[&LogRecord], is_long_write: bool) -> io::Result<()> {
+        // A record may begin a new segment, which then allows compression too.
+        let compresses = is_long_write && self.compresses && self.active.allows_compression;
+        while compresses
+            && let Some(Run { entries, compressed }) = compressed::take_run(&mut entries)
+        {
+            let Some(payload) = &compressed else {
+                entries.iter().try_for_each(|entry| self.put_entry(entry))?;
+                continue;
+            };
+            let (position, last) = (entries[0].position, entries[entries.len() - 1].position);
+            self.put_marked(&Draft { kind: Kind::Compressed, tag: 0, position, payload }, last)?;
+        }
+        entries.iter().try_for_each(|entry| self.put_entry(entry))
+    }
+
+    fn put_entry(&mut self, entry: &LogRecord) -> io::Result<()> {
+        let (tag, position, payload) = (entry.kind, entry.position, &entry.payload[..]);
+        self.put_marked(&Draft { kind: Kind::Entry, tag, position, payload }, position)
+    }
+
+    /// Adds a record with the entries from its position up to `last`, and a mark if one is due.
+    fn put_marked(&mut self, draft: &Draft<'_>, last: LogPosition) -> io::Result<()> {
+        let (index, offset) = (draft.position.index, self.put(draft)?);
+        self.summary.last = Some(last);
+        self.active.index_max = self.active.index_max.max(Some(last.index));
         let last_mark = self.active.last_mark;
         let distance: u64 = host::limit("log mark distance", MARK_DISTANCE_BYTES, 64..=4096);
         if last_mark == 0 || offset >= last_mark + distance {
@@ -312,7 +342,8 @@ impl Writer {
     }
 
     fn put_header(&mut self) -> io::Result<()> {
-        let payload = self.summary.encode(self.active.sequence);
+        let payload = self.summary.encode(self.active.sequence, self.compresses);
+        self.active.allows_compression = self.compresses;
         let position = LogPosition::default();
         if !self.fits(record_bytes(payload.len())) {
             return Err(io::Error::other("the segment is too short for its header"));
@@ -324,7 +355,7 @@ impl Writer {
     /// Seals the active segment and continues in a spare that fits the record. Nothing is sealed until there is a
     /// spare, so a process that exits on a full disk can resume in the same segment.
     fn roll(&mut self, record: usize) -> io::Result<()> {
-        let header = record_bytes(self.summary.encode(0).len());
+        let header = record_bytes(self.summary.encode(0, self.compresses).len());
         let needed = (header + record + SEAL_BYTES) as u64;
         let spare = self.shared.spares.take(needed)?;
         let position = self.summary.last.unwrap_or_default();
@@ -355,6 +386,7 @@ impl Writer {
             written: 0,
             index_max: None,
             last_mark: 0,
+            allows_compression: false,
         };
         self.blocks.clear();
         Ok(())
@@ -362,7 +394,7 @@ impl Writer {
 
     /// Makes the first segment of a log, or the one after a seal, before the threads run.
     fn make_segment(&mut self) -> io::Result<()> {
-        let header = record_bytes(self.summary.encode(0).len());
+        let header = record_bytes(self.summary.encode(0, self.compresses).len());
         let capacity = FIRST_SEGMENT_BYTES
             .min(self.segment_bytes)
             .max((header + record_bytes(0) + SEAL_BYTES) as u64);
@@ -449,6 +481,10 @@ impl Writer {
         });
         self.shared.spares.retire(spares);
     }
+}
+
+fn compressed_bytes_min() -> usize {
+    host::limit("log compression bytes", COMPRESSED_BYTES_MIN, 1..=1024)
 }
 
 /// A placeholder until the first segment exists. It is never written to.

@@ -45,7 +45,8 @@ impl Backend {
     /// When the file cannot be made.
     pub fn receive(&self, options: store::Options) -> Result<SnapshotWriter, BackendError> {
         let number = self.next_number();
-        SnapshotWriter::create(files::incoming_path(self.directory(), number), options)
+        let path = files::incoming_path(self.directory(), number);
+        SnapshotWriter::create(path, self.compresses(), options)
     }
 
     /// Makes a finished snapshot the active database and returns its store. All later reads see its content, and

@@ -77,7 +77,8 @@ impl Clients {
     pub fn fill(&self, load: Load) -> JoinHandle<Result<Filled>> {
         let filler = Filler {
             shared: self.shared.clone(),
-            value: vec![b'x'; load.value_bytes as usize].into(),
+            // Incompressible, so that the values fill a disk.
+            value: (0..load.value_bytes).map(|_| rand::random::<u8>()).collect(),
             load,
             filled: RefCell::default(),
             acknowledged_at: RefCell::new(clock::now()),

@@ -17,7 +17,7 @@ use tokio::time::{Instant, sleep};
 
 use super::grpc::{Connection, REQUEST_TIMEOUT, is_unprocessed};
 use super::optional::has_text;
-use super::record::text;
+use super::record::{NOISE_SEPARATOR, text};
 use super::{PATIENT_CLIENT, Shared, mix};
 use crate::machine::clock::{self, seconds_between};
 use crate::machine::network::MachineId;
@@ -91,7 +91,12 @@ pub async fn write_megabytes(shared: Rc<Shared>, server: MachineId, count: usize
     let connection = shared.connect_to(server).await?;
     let session = Session { shared: &shared, client: usize::MAX, connection };
     for number in 0..count {
-        session.put_padded(&format!("large/{number}"), 0, 1 << 20).await?;
+        let (mut request, write) = session.begin_write(&format!("large/{number}"), 0, 0);
+        // Incompressible, so that the values take disk space.
+        let mut noise = vec![0_u8; 1 << 20];
+        rand::fill(&mut noise[..]);
+        request.value = [&request.value[..], &[NOISE_SEPARATOR], &noise].concat().into();
+        record_put(&shared, write, session.connection.unary("KV/Put", &request).await)?;
     }
     Ok(())
 }
@@ -170,11 +175,7 @@ impl Session<'_> {
     }
 
     pub async fn put(&self, key: &str, lease: i64) -> Result<()> {
-        self.put_padded(key, lease, pick(&FILLER_BYTES)).await
-    }
-
-    async fn put_padded(&self, key: &str, lease: i64, filler_bytes: usize) -> Result<()> {
-        let (request, write) = self.begin_write(key, lease, filler_bytes);
+        let (request, write) = self.begin_write(key, lease, pick(&FILLER_BYTES));
         record_put(self.shared, write, self.connection.unary("KV/Put", &request).await)
     }
 

@@ -340,5 +340,14 @@ fn value_of(write: usize) -> String {
 
 /// A key, or a value without its filler.
 pub fn text(bytes: &[u8]) -> String {
-    String::from_utf8_lossy(bytes).trim_end().to_owned()
+    String::from_utf8_lossy(without_filler(bytes)).into_owned()
+}
+
+/// Ends the part of a value that identifies its write, if random bytes follow.
+pub const NOISE_SEPARATOR: u8 = 0;
+
+/// The part of a value that identifies its write.
+pub fn without_filler(value: &[u8]) -> &[u8] {
+    let end = value.iter().position(|byte| *byte == NOISE_SEPARATOR).unwrap_or(value.len());
+    value[..end].trim_ascii_end()
 }

@@ -5,12 +5,15 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail, ensure};
+use bytes::Buf;
 use storage::{Log, LogError, LogRecord};
 
 use crate::setup::pick;
+use crate::state::synced_log::{COMPRESSED, ENTRY, decompress};
 
 const HEADER_BYTES: usize = 40;
 const CHECKSUM: Range<usize> = 4..8;
+const KIND_AT: usize = 32;
 const ALIGNMENT: usize = 8;
 
 #[derive(Clone, Copy, Debug)]
@@ -57,9 +60,8 @@ fn find(directory: &Path, entry: &LogRecord) -> Result<StoredEntry> {
         // The name of a spare has no hyphen.
         let Some((sequence, _)) = name.split_once('-') else { continue };
         let segment = fs::read(file.path())?;
-        let mut offsets = (HEADER_BYTES..segment.len()).step_by(ALIGNMENT);
-        if let Some(at) = offsets.find(|at| segment[*at..].starts_with(&entry.payload)) {
-            let record = at - HEADER_BYTES..at + entry.payload.len();
+        let mut offsets = (0..segment.len()).step_by(ALIGNMENT);
+        if let Some(record) = offsets.find_map(|at| record_with(entry, &segment, at)) {
             return Ok(StoredEntry {
                 path: file.path(),
                 sequence: sequence.parse()?,
@@ -69,6 +71,19 @@ fn find(directory: &Path, entry: &LogRecord) -> Result<StoredEntry> {
         }
     }
     bail!("no segment holds entry {}", entry.position)
+}
+
+/// The range of the record that begins at `at`, if one does and it holds `entry`.
+fn record_with(entry: &LogRecord, segment: &[u8], at: usize) -> Option<Range<usize>> {
+    let header = segment.get(at..at + HEADER_BYTES)?;
+    let record = at..at + HEADER_BYTES + (&header[..]).get_u32_le() as usize;
+    let payload = segment.get(at + HEADER_BYTES..record.end)?;
+    let holds_entry = match header[KIND_AT] {
+        ENTRY => entry.payload == payload,
+        COMPRESSED => decompress(payload).is_ok_and(|entries| entries.contains(&entry.payload)),
+        _ => false,
+    };
+    holds_entry.then_some(record)
 }
 
 impl StoredEntry {

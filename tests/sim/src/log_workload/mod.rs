@@ -54,6 +54,7 @@ impl Workload {
         }
         let options = LogOptions {
             segment_bytes: pick(&[4096, 8192, 32_768]),
+            compresses: rand::random(),
             tail_cache_bytes_max: pick(&[0, 512, 8192]),
             ..LogOptions::new(Path::new(DIRECTORY).join("wal"))
         };
@@ -81,6 +82,8 @@ impl Workload {
     /// Recovers the log in a new process, calls `work`, and then kills the process or cuts its power.
     fn run_process(&mut self, work: fn(&mut Self, &mut Process, &Log) -> Result<()>) -> Result<()> {
         let mut process = Process::new(self.hardware.clone(), Default::default());
+        // An uncompressed log may be compressed from any start on.
+        self.options.compresses |= rand::random_bool(0.3);
         let (log, state) = match process.enter(|| Log::open(self.options.clone())) {
             Ok(opened) => opened,
             Err(error) => {
@@ -158,7 +161,8 @@ impl Workload {
         for _ in 0..rand::random_range(1..=ENTRIES_PER_APPEND_MAX) {
             let length = rand::random_range(PAYLOAD_BYTES_MIN..=self.payload_bytes_max);
             let mut payload = vec![0_u8; length];
-            rand::fill(&mut payload[..]);
+            // The zeros that may be left make an entry compressible.
+            rand::fill(&mut payload[..pick(&[PAYLOAD_BYTES_MIN, length])]);
             let position = LogPosition::new(self.term, self.model.next_index());
             let record = LogRecord { position, kind: rand::random(), payload: payload.into() };
             self.model.entries.push(record.clone());

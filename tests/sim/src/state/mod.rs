@@ -14,7 +14,7 @@ mod leases;
 mod local_state;
 mod promises;
 mod proposals;
-mod synced_log;
+pub mod synced_log;
 pub mod v2_freshness;
 mod watch_hub;
 

@@ -7,10 +7,11 @@ use std::fs;
 use std::io::Read;
 use std::path::PathBuf;
 
-use bytes::Buf;
+use bytes::{Buf, Bytes};
 use storage::LogPosition;
 
 use crate::machine::disk::{Disk, SyncedFile};
+use crate::trace;
 
 const HEADER_BYTES: usize = 40;
 const PAYLOAD_BYTES_MAX: usize = 16 << 20;
@@ -18,11 +19,12 @@ const ALIGNMENT: usize = 8;
 
 /// The kinds of records that change the state.
 const SEGMENT_HEADER: u8 = 1;
-const ENTRY: u8 = 2;
+pub const ENTRY: u8 = 2;
 const VOTE: u8 = 3;
 const TRUNCATE_AFTER: u8 = 4;
 const PURGED: u8 = 5;
 const SEAL: u8 = 7;
+pub const COMPRESSED: u8 = 9;
 
 /// The flags of a segment header.
 const HAS_PURGED: u32 = 2;
@@ -221,18 +223,13 @@ impl SyncedLog {
                 }
                 *summary = repeated;
             }
-            ENTRY => {
-                if let Some(last) = summary.last.filter(|last| last.index + 1 != position.index) {
-                    return Err(format!("entry {position} follows entry {last}"));
+            ENTRY => return self.add_entry(position, &record.payload),
+            COMPRESSED => {
+                trace::count("compressed log record");
+                for (index, payload) in (position.index..).zip(decompress(&record.payload)?) {
+                    self.add_entry(LogPosition::new(position.term, index), &payload)?;
                 }
-                summary.last = Some(position);
-                if self.terms.values().next_back() != Some(&position.term) {
-                    self.terms.insert(position.index, position.term);
-                }
-                let highest = self.past_entries.entry(position.term).or_default();
-                *highest = position.index.max(*highest);
-                let (term, checksum) = (position.term, crc32c::crc32c(&record.payload));
-                self.digests.insert(position.index, EntryDigest { term, checksum });
+                return Ok(());
             }
             VOTE => summary.vote = Some(Vote::take(&mut &record.payload[..])),
             TRUNCATE_AFTER => {
@@ -252,6 +249,36 @@ impl SyncedLog {
         self.past_votes.extend(summary.vote);
         Ok(())
     }
+
+    fn add_entry(&mut self, position: LogPosition, payload: &[u8]) -> Result<(), String> {
+        if let Some(last) = self.summary.last.filter(|last| last.index + 1 != position.index) {
+            return Err(format!("entry {position} follows entry {last}"));
+        }
+        self.summary.last = Some(position);
+        if self.terms.values().next_back() != Some(&position.term) {
+            self.terms.insert(position.index, position.term);
+        }
+        let highest = self.past_entries.entry(position.term).or_default();
+        *highest = position.index.max(*highest);
+        let (term, checksum) = (position.term, crc32c::crc32c(payload));
+        self.digests.insert(position.index, EntryDigest { term, checksum });
+        Ok(())
+    }
+}
+
+/// The payloads of the entries in a compressed record.
+pub fn decompress(payload: &[u8]) -> Result<Vec<Bytes>, String> {
+    let (frame, count) = payload.split_last_chunk().ok_or("a compressed record is too short")?;
+    let mut plain = Bytes::from(zstd::decode_all(frame).map_err(|error| error.to_string())?);
+    let mut entries = Vec::new();
+    while plain.has_remaining() {
+        let (_tag, length) = (plain.get_u8(), plain.get_u32_le());
+        entries.push(plain.split_to(length as usize));
+    }
+    if entries.len() != u32::from_le_bytes(*count) as usize {
+        return Err(format!("a compressed record with {} entries counts {count:?}", entries.len()));
+    }
+    Ok(entries)
 }
 
 impl Cursor {

@@ -29,7 +29,12 @@ impl SpaceNeeded {
     ) -> Self {
         let members = || answers.iter().filter(|peer| peer.found.cluster == cluster);
         let running = || members().filter_map(SeedResponse::running);
-        let least_bytes = running().map(|report| report.in_use_bytes).min().unwrap_or_default();
+        // A compressed database is smaller than its data.
+        let stored_bytes = running().map(|report| match report.database_bytes {
+            0 => report.in_use_bytes,
+            database_bytes => database_bytes.min(report.in_use_bytes),
+        });
+        let least_bytes = stored_bytes.min().unwrap_or_default();
         let reported =
             running().map(|report| report.database_bytes).max().filter(|bytes| *bytes > 0);
         let size = reported.unwrap_or(former_bytes).max(least_bytes);

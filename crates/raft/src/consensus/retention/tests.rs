@@ -134,7 +134,8 @@ async fn follower_keeps_a_smaller_margin_of_large_entries() {
     members.iter().for_each(|member| member.node.stand_for_election(false));
     let leading = leader(&members).await;
     let (node, follower) = (&members[leading].node, members[1 - leading].node.shared());
-    let value = "v".repeat(1 << 20);
+    // The log does not shrink random letters.
+    let value: String = (0..1 << 20).map(|_| rand::random_range('a'..='z')).collect();
     for _ in 0..FOLLOWER_BYTES >> 20 {
         put(node, "a", &value).await;
     }

@@ -155,6 +155,6 @@ pub(super) fn read_row(row: &Row<'_>) -> rusqlite::Result<StoredRow> {
     Ok((
         Revision::new(main, sub),
         row_kind(kind)?,
-        Record::from_encoded(record).map_err(no_record)?,
+        Record::from_encoded(&record).map_err(no_record)?,
     ))
 }

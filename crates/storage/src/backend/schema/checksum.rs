@@ -6,9 +6,12 @@
 #[cfg(test)]
 mod tests;
 
+use std::borrow::Cow;
+
 use rusqlite::Row;
 use rusqlite::types::{Type, ValueRef};
 
+use super::compressed;
 use super::table::Table;
 
 /// Number of columns before the checksum: in the view `rev`, and in all other tables.
@@ -46,11 +49,11 @@ pub(super) fn pair(table: Table, row: &Row<'_>, first: usize) -> rusqlite::Resul
     }
 }
 
-/// Returns main, sub, kind and record of a row of `rev`. Fails if the checksum does not match.
-pub(crate) fn version<'a>(row: &'a Row<'_>) -> rusqlite::Result<(i64, i64, i64, &'a [u8])> {
+/// Returns main, sub, kind and the decompressed record of a row of `rev`. Fails if the checksum does not match.
+pub(crate) fn version<'a>(row: &'a Row<'_>) -> rusqlite::Result<(i64, i64, i64, Cow<'a, [u8]>)> {
     let (version, record) = UncheckedVersion::of(row)?;
     let [main, sub, kind] = version.check(record)?;
-    Ok((main, sub, kind, record))
+    Ok((main, sub, kind, compressed::plain(main, record)?))
 }
 
 /// The integer columns of a `rev` row whose checksum has not been verified yet.
@@ -73,7 +76,7 @@ impl UncheckedVersion {
     }
 
     /// Verifies the checksum and returns main, sub and kind.
-    pub fn check(self, record: &[u8]) -> rusqlite::Result<[i64; 3]> {
+    pub fn check(&self, record: &[u8]) -> rusqlite::Result<[i64; 3]> {
         let numbers = [self.main, self.sub, self.kind];
         if self.sum.is_some_and(|sum| sum != i64::from(of_version(numbers, record))) {
             return Err(mismatch(&format!("a row of revision {}", self.main)));

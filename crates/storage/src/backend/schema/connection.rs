@@ -6,9 +6,9 @@ use std::time::Duration;
 use rusqlite::{Connection, OpenFlags, ffi};
 
 use super::digest::Baseline;
-use super::names::{FORMAT_VERSION, FORMAT_WITH_LIMITS};
+use super::names::{FORMAT_COMPRESSED, FORMAT_VERSION};
 use super::tables::Tables;
-use super::{rows, summaries};
+use super::{compressed_format, rows, summaries};
 use crate::backend::error::BackendError;
 use crate::backend::sqlite;
 
@@ -67,7 +67,7 @@ fn connect(path: &Path, flags: OpenFlags) -> rusqlite::Result<Connection> {
 }
 
 /// Makes a database file with empty tables. Nothing is synced until the caller does so.
-pub(crate) fn create(path: &Path) -> rusqlite::Result<Tables> {
+pub(crate) fn create(path: &Path, compresses: bool) -> rusqlite::Result<Tables> {
     let connection =
         connect(path, OpenFlags::SQLITE_OPEN_READ_WRITE | OpenFlags::SQLITE_OPEN_CREATE)?;
     // These three settings must be in the file before the first table is created.
@@ -82,6 +82,9 @@ pub(crate) fn create(path: &Path) -> rusqlite::Result<Tables> {
     }
     connection.execute_batch(AUTH_TABLES)?;
     connection.pragma_update(None, "user_version", FORMAT_VERSION)?;
+    if compresses {
+        compressed_format::raise(&connection)?;
+    }
     let tables = Tables::new(connection, Baseline::default());
     tables.begin()?;
     tables.commit()?;
@@ -104,7 +107,7 @@ pub(crate) fn open_writer(path: &Path) -> Result<Connection, BackendError> {
     if version < FORMAT_VERSION {
         return Err(BackendError::corrupt(path, format!("unknown database format {version}")));
     }
-    if version > FORMAT_WITH_LIMITS {
+    if version > FORMAT_COMPRESSED {
         return Err(BackendError::Version { path: path.to_owned(), version });
     }
     connection.pragma_update(None, "journal_mode", "wal").map_err(at)?;

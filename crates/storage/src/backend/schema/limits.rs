@@ -21,14 +21,20 @@ pub(crate) fn is_there(connection: &Connection) -> rusqlite::Result<bool> {
     Ok(version >= FORMAT_WITH_LIMITS)
 }
 
+/// Makes the table if it is missing, in the open transaction.
+pub(super) fn upgrade(connection: &Connection) -> rusqlite::Result<()> {
+    if !is_there(connection)? {
+        // Each format has the tables of the formats before it.
+        v2::upgrade(connection)?;
+        connection.execute_batch(CREATE)?;
+        connection.pragma_update(None, "user_version", FORMAT_WITH_LIMITS)?;
+    }
+    Ok(())
+}
+
 /// Sets or removes a limit.
 pub(crate) fn write(tables: &Tables, limit: &Limit) -> rusqlite::Result<()> {
-    if !is_there(tables)? {
-        // Each format has the tables of the formats before it.
-        v2::upgrade(tables)?;
-        tables.execute_batch(CREATE)?;
-        tables.pragma_update(None, "user_version", FORMAT_WITH_LIMITS)?;
-    }
+    upgrade(tables)?;
     let target = limit.target.to_text();
     if limit.is_removal() {
         return tables.remove(Table::LIMIT, &[target.as_str().into()]);

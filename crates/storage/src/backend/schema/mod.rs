@@ -2,6 +2,8 @@
 
 pub(crate) mod auth;
 pub(crate) mod checksum;
+pub(crate) mod compressed;
+pub(crate) mod compressed_format;
 mod connection;
 pub(crate) mod digest;
 pub(crate) mod lease_checkpoints;
@@ -20,6 +22,6 @@ pub(crate) use meta::{meta, position, remove_meta, set_meta};
 #[cfg(test)]
 pub(crate) use names::KIND_PUT;
 pub(crate) use names::{
-    META_AUTH_ENABLED, META_CLUSTER_VERSION, META_COMPACTED, META_CURRENT, META_DOWNGRADE,
-    META_MEMBERSHIP, META_POSITION, row_kind,
+    FORMAT_COMPRESSED, META_AUTH_ENABLED, META_CLUSTER_VERSION, META_COMPACTED, META_CURRENT,
+    META_DOWNGRADE, META_MEMBERSHIP, META_POSITION, row_kind,
 };

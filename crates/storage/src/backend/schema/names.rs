@@ -4,12 +4,14 @@ use store::RowKind;
 
 use crate::backend::error::damaged;
 
-/// `user_version` of a new database.
+/// `user_version` of a database that is not compressed, and has neither v2 keys nor limits.
 pub(super) const FORMAT_VERSION: i64 = 1;
 /// `user_version` once the database has held v2 keys.
 pub(super) const FORMAT_WITH_V2: i64 = 2;
-/// `user_version` once the database has held the table of limits. The newest format that this release reads.
+/// `user_version` once the database has held the table of limits.
 pub(super) const FORMAT_WITH_LIMITS: i64 = 3;
+/// `user_version` of a database whose long records may be compressed. The newest format that this release reads.
+pub(crate) const FORMAT_COMPRESSED: i64 = 4;
 
 /// Values of `rev.kind`.
 pub(crate) const KIND_PUT: i64 = 1;

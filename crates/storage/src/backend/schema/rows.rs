@@ -11,6 +11,7 @@
 #[cfg(test)]
 mod tests;
 
+use std::borrow::Cow;
 use std::ops::RangeInclusive;
 use std::sync::LazyLock;
 
@@ -19,7 +20,7 @@ use store::{Revision, RowKind};
 
 use super::names::kind_number;
 use super::tables::Tables;
-use super::{checksum, digest, summaries};
+use super::{checksum, compressed, digest, summaries};
 use crate::backend::error::damaged;
 
 /// The most bytes of a record that stay in its row. Together with the integer columns they need no overflow page.
@@ -130,8 +131,9 @@ pub(crate) fn insert(
     kind: i64,
     record: &[u8],
 ) -> rusqlite::Result<()> {
-    let sum = sum(revision, kind, record);
-    let (head, tail) = record.split_at(record.len() - tail_bytes(record.len()));
+    let stored = if tables.compresses() { compressed_if_long(record) } else { record.into() };
+    let sum = sum(revision, kind, &stored);
+    let (head, tail) = stored.split_at(stored.len() - tail_bytes(stored.len()));
     let tail_id = match tail {
         [] => 0,
         _ => tables.prepare_cached("INSERT INTO tail(bytes) VALUES(?1)")?.insert([tail])?,
@@ -147,6 +149,11 @@ pub(crate) fn insert(
         tables.prepare_cached("DELETE FROM tail WHERE id = ?1")?.execute([tail_id])?;
     }
     Ok(())
+}
+
+/// The record as a compressed database stores it. One that fits its row would gain little.
+pub(crate) fn compressed_if_long(record: &[u8]) -> Cow<'_, [u8]> {
+    if record.len() > HEAD_BYTES { compressed::stored(record) } else { record.into() }
 }
 
 /// The checksum of the row as the view `rev` shows it.

@@ -126,7 +126,7 @@ impl FrozenVersions {
         while let Some(row) = rows.next()? {
             let (main, sub, kind, record) = checksum::version(row)?;
             after = in_order(after, Revision::new(main, sub))?;
-            if !visit((after, kind, record))? {
+            if !visit((after, kind, &record))? {
                 return Ok(Some(after));
             }
         }

@@ -2,6 +2,7 @@
 
 use super::Writer;
 use crate::backend::error::BackendError;
+use crate::backend::schema::compressed_format;
 use crate::backend::schema::migration::Migration;
 
 /// Progress is logged in steps of this many percent.
@@ -11,7 +12,11 @@ impl Writer {
     /// Upgrades the schema. This is not done when the database is opened, because it would fail on a full disk.
     pub(super) fn upgrade(&mut self) -> rusqlite::Result<()> {
         if self.migration.is_none() {
-            self.migration = Some(Migration::begin(&self.connection)?);
+            let migration = Migration::begin(&self.connection)?;
+            if self.shared.compresses {
+                compressed_format::upgrade(&self.connection)?;
+            }
+            self.migration = Some(migration);
         }
         Ok(())
     }

@@ -1,6 +1,7 @@
 //! Tests of the log, over the file system that fails on demand.
 
 mod behaviour;
+mod compression;
 mod crashes;
 mod damage;
 
@@ -27,7 +28,7 @@ fn at(term: u64, index: u64) -> LogPosition {
 }
 
 fn record(term: u64, index: u64, bytes: usize) -> LogRecord {
-    let payload = vec![(index % 251) as u8 ^ (term as u8); bytes].into();
+    let payload = crate::compression::tests::noise(index << 8 ^ term, bytes).into();
     LogRecord { position: at(term, index), kind: 1, payload }
 }
 

@@ -242,6 +242,8 @@ fn rule_9_archives_are_deleted_only_if_two_other_members_have_the_data() {
         let own = ProcessIdentity { name: name.to_owned(), ..agent(at) };
         assert_eq!(needed(&own, &["a", "b"]).missing_bytes(80, 110), 20);
     }
+    let compressed = running(&[1, 2, 3], Running { database_bytes: 60, ..sized.clone() });
+    assert_eq!(SpaceNeeded::of(CLUSTER, &agent("a"), &[compressed], 0).least_bytes, 60);
     let of_released = SpaceNeeded::of(CLUSTER, &agent("a"), &[quorate()], 100);
     assert!(!of_released.may_empty_archives);
     assert_eq!((of_released.least_bytes, of_released.wanted_bytes), (0, 225));

@@ -20,7 +20,8 @@ use store::{Revision, RowKind};
 use crate::backend::read::indexed::IndexedVersions;
 use crate::backend::schema::checksum::UncheckedVersion;
 use crate::backend::schema::summaries::Summaries;
-use crate::backend::schema::{self, row_kind, rows};
+use crate::backend::schema::{self, compressed, row_kind, rows};
+use crate::compression;
 
 /// Bytes of records that go from the reading thread to the indexing one together.
 const BATCH_BYTES: usize = 128 << 10;
@@ -122,6 +123,13 @@ fn read(
             record = summary;
         } else if let Some(tails) = &mut tails {
             (version.kind, record) = tails.join(version.kind, record)?;
+        }
+        // Decompressing here keeps a batch within its size.
+        let plain;
+        if compression::is_frame(record) {
+            version.check(record)?;
+            (plain, version.sum) = (compressed::plain(version.main, record)?, None);
+            record = &plain;
         }
         if batch.records.len() + record.len() > BATCH_BYTES {
             let next = ReadRows::with_capacity(batch.rows.len());

@@ -9,14 +9,15 @@ use store::{AuthChange, Change, History, LeaseId, MemberAttributes, MemberId, Op
 use tempfile::TempDir;
 
 use crate::backend::files;
-use crate::backend::tests::{batch, directory, open, row};
+use crate::backend::tests::{batch, open, row, row_with, uncompressed_directory};
 use crate::{Backend, BackendError, BackendOptions};
 
 /// Every byte of the value of this revision is its number.
 const MAIN: u8 = 0xa5;
 
+/// Uncompressed, so that the value can be found in the file.
 fn written(changes: Vec<Change>) -> TempDir {
-    let place = directory();
+    let place = uncompressed_directory();
     open(&place).enqueue(batch(1, changes));
     place
 }
@@ -40,7 +41,7 @@ fn send_snapshot(backend: &Backend) -> Result<(), BackendError> {
 #[test]
 fn flipped_bit_in_a_row_tail_or_overflow_page_prevents_startup() {
     for (value_bytes, is_last) in [(100, false), (1_500, false), (1_500, true), (20_000, true)] {
-        let place = written(vec![row(MAIN.into(), value_bytes)]);
+        let place = written(vec![row_with(MAIN.into(), &vec![MAIN; value_bytes])]);
         flip(&place, is_last);
         let error = open(&place).load(Options::default()).err().expect("refused");
         assert!(matches!(error, BackendError::Corrupt { .. }), "{error}");
@@ -57,7 +58,7 @@ fn bit_flip_at_runtime_is_never_served_and_stops_the_member() {
         |backend| backend.export(None).unwrap().each_row(|_| Ok::<_, BackendError>(())).is_err(),
     ];
     for refuses in refusals {
-        let place = written(vec![row(MAIN.into(), 100)]);
+        let place = written(vec![row_with(MAIN.into(), &[MAIN; 100])]);
         let (sender, fatal) = mpsc::channel();
         let mut options = BackendOptions::new(place.path());
         options.on_fatal = Some(Arc::new(move |error| sender.send(error.clone()).unwrap()));

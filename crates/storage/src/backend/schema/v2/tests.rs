@@ -7,7 +7,7 @@ use store::v2::{DeleteScope, Index, New, Path, Request, Tree, UnixNanos, Write};
 use store::{Change, Options};
 use tempfile::TempDir;
 
-use crate::backend::tests::{batch, directory, flush, open, row};
+use crate::backend::tests::{batch, directory, flush, open, row, uncompressed_directory};
 use crate::{Backend, BackendError};
 
 /// A v2 tree and the changes that it has produced for the database.
@@ -104,7 +104,7 @@ fn raising_the_revision_keeps_the_format_of_a_database_without_v2_writes() {
 /// must reject the format version with "upgrade this member".
 #[test]
 fn database_format_changes_only_with_the_first_v2_key() {
-    let temporary = directory();
+    let temporary = uncompressed_directory();
     let backend = open(&temporary);
     backend.enqueue(batch(1, vec![row(2, 10)]));
     backend.close();
@@ -153,7 +153,7 @@ fn keys_and_events_are_included_in_a_snapshot() {
 
 #[test]
 fn snapshot_without_v2_keys_is_readable_by_earlier_releases() {
-    let (here, there) = (directory(), directory());
+    let (here, there) = (directory(), uncompressed_directory());
     let (source, target) = (open(&here), open(&there));
     source.enqueue(batch(1, vec![row(2, 10)]));
     flush(&source);
