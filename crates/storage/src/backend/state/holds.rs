@@ -150,13 +150,13 @@ impl FrozenVersions {
                 records.extend_from_slice(record);
                 Ok(records.len() < STEP_BYTES)
             })?;
-            if pass == Pass::Last {
-                self.release(next.unwrap_or(Self::END));
-            }
             for (revision, kind, place) in rows.drain(..) {
                 if !visit((revision, kind, &records[place]))? {
                     return Ok(false);
                 }
+            }
+            if pass == Pass::Last {
+                self.release(next.unwrap_or(Self::END));
             }
         }
         Ok(true)
