@@ -77,6 +77,8 @@ async fn guide_for_three_hosts_runs_as_printed() {
     assert_has(&lab.run_as_root(&guide.take("Remove a limit")), &["removed"]);
     assert_has(&lab.run_on(HOSTS[0], &guide.take("Inspect a member")), &[r#""state":"member""#]);
 
+    // The hosts learn of the certificates that were issued above.
+    assert_has(&lab.run("quoratectl cluster up"), &["Nothing to change"]);
     let before = fingerprint(lab);
     assert_eq!(lab.run(&guide.take("Change a setting")).matches("Nothing to change").count(), 2);
     lab.run(&guide.take("Renew the certificates"));

@@ -95,7 +95,7 @@ async fn goes_on(ours: Server, reference: Server, is_killed: bool) {
 pub async fn interrupted(ours: Server, reference: Server) {
     let mut cluster = Cluster::start(&reference, ClusterConfig::of(1)).await;
     for number in 0..40 {
-        put(&cluster.client(), &format!("big{number}"), vec![number; BIG_BYTES], 0).await;
+        put(&cluster.client(), &format!("big{number}"), quorate_tests::noise(BIG_BYTES), 0).await;
     }
     let before = all(&cluster.client(), 0).await.kvs;
     let member = &mut cluster.members[0];

@@ -264,7 +264,7 @@ pub async fn a_restore_that_is_killed_leaves_nothing_to_start(ours: Server) {
     assert_eq!(ours.kind, Kind::Ours);
     let (old, _) = backup(&ours).await;
     for number in 0..40 {
-        put(&old.client(), &format!("big{number}"), vec![number; BIG_BYTES], 0).await;
+        put(&old.client(), &format!("big{number}"), quorate_tests::noise(BIG_BYTES), 0).await;
     }
     let file = write(&old, "big.db", &save(&old.client()).await);
     let mut cluster = Cluster::prepare(&ours, ClusterConfig::of(1));

@@ -16,9 +16,10 @@ pub async fn a_recovery_that_is_killed_is_repeated(server: Server) {
     let mut cluster = Cluster::start(&server, ClusterConfig::of(3)).await;
     let client = cluster.client();
     for number in 0..VALUES {
-        let mut request = put(&format!("k/{number:03}"), "");
-        request.value = quorate_tests::noise(VALUE_BYTES);
-        client.put(request).await.unwrap();
+        // Text that compression shrinks only a little.
+        let printable = |byte: &u8| char::from(b' ' + byte % 95);
+        let value: String = quorate_tests::noise(VALUE_BYTES).iter().map(printable).collect();
+        client.put(put(&format!("k/{number:03}"), &value)).await.unwrap();
     }
     for member in 0..3 {
         lose(&mut cluster, member, member != 0);

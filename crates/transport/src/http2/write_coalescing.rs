@@ -281,7 +281,7 @@ mod tests {
         let mut turn = pin!(coalescer.drive(connection));
         assert!(poll_once(turn.as_mut()).is_pending());
         assert_eq!(lengths(&coalescer), [100]);
-        assert_eq!(coalescer.0.lock().bytes.len(), most[0], "the second write waits");
+        assert_eq!(coalescer.0.lock().bytes.len(), LEAD_BYTES + most[0], "the second write waits");
         coalescer.0.lock().stream.room = usize::MAX;
         assert!(poll_once(turn).is_pending());
         assert_eq!(coalescer.0.lock().stream.writes.concat().len(), 4 * most[0]);
@@ -308,7 +308,7 @@ mod tests {
                 prop_assert!(poll_once(turn.as_mut()).is_pending());
                 let arrived = coalescer.0.lock().stream.writes.concat();
                 prop_assert!(sent.starts_with(&arrived));
-                prop_assert!(coalescer.0.lock().bytes.len() <= BUFFERED_BYTES_MAX);
+                prop_assert!(coalescer.0.lock().bytes.len() <= LEAD_BYTES + BUFFERED_BYTES_MAX);
             }
             prop_assert_eq!(coalescer.0.lock().stream.writes.concat(), sent);
         }
