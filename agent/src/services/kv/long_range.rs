@@ -29,6 +29,9 @@ const MESSAGE_BYTES_MAX: u64 = i32::MAX as u64;
 /// Maximum chunks of one response buffered for the client: one is sent while the next is encoded.
 const PIECES_AHEAD_MAX: usize = 2;
 
+/// A piece of cached rows needs no other thread, so it can be small enough to stay in the CPU's cache until it is encrypted.
+const QUICK_PIECE_BYTES: usize = 64 << 10;
+
 /// One response message of known length, read at one revision and encoded on demand.
 pub struct LongRange {
     pieces: Pieces,
@@ -170,9 +173,18 @@ impl LongRange {
         response_body::frames(try_unfold(sending, Sending::next))
     }
 
+    /// The size to ask of the next piece. Beside writes each piece waits for a timer, whose steps of 1 ms would slow
+    /// small pieces down.
+    fn piece_bytes(&self, is_beside_writes: bool) -> usize {
+        let is_quick = matches!(&self.pieces, Pieces::Range(pieces) if pieces.is_quick());
+        if is_quick && !is_beside_writes {
+            return backlog::piece_bytes().min(QUICK_PIECE_BYTES);
+        }
+        backlog::piece_bytes()
+    }
+
     /// Like [`Self::make`], but copies cached rows on this thread, which then sends them from its own CPU cache.
-    async fn next_piece(mut self) -> Result<(Option<Bytes>, Self), Error> {
-        let bytes_max = backlog::piece_bytes();
+    async fn next_piece(mut self, bytes_max: usize) -> Result<(Option<Bytes>, Self), Error> {
         if let Pieces::Range(pieces) = &mut self.pieces
             && let Some(piece) = pieces.next_quick(bytes_max)
         {
@@ -223,8 +235,9 @@ impl Sending {
             return Ok(None);
         }
         let place = ahead.clone().acquire_owned().await;
-        let bytes = backlog::piece_bytes().min(range.message_bytes);
-        if has_begun && range.node.proposals_pending() > 0 {
+        let is_beside_writes = range.node.proposals_pending() > 0;
+        let bytes = range.piece_bytes(is_beside_writes).min(range.message_bytes);
+        if has_begun && is_beside_writes {
             range.fairness.wait_to_send_beside_writes(range.caller, bytes).await;
         } else if range.size == Size::Large {
             range.fairness.wait_to_send(range.caller, range.size, bytes).await;
@@ -232,7 +245,8 @@ impl Sending {
         let (message_bytes, applied_at) = (range.message_bytes, range.applied_at);
         // The connection counts the piece itself, as soon as it has it.
         let _memory = MemoryPermit::wait(range.pieces.next_bytes_max(bytes)).await;
-        let made = range.next_piece().await;
+        // The backlog may have grown during the waits.
+        let made = range.next_piece(bytes.min(backlog::piece_bytes())).await;
         let (piece, range) = made.map_err(|error| failure(error, applied_at))?;
         let bytes = piece.unwrap_or_default();
         let piece = Bytes::from_owner(Piece { bytes, _place: place.ok() });

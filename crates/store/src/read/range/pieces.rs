@@ -100,6 +100,11 @@ impl RangePieces {
         piece.map(Some)
     }
 
+    /// Whether [`Self::next_quick`] has not failed yet.
+    pub fn is_quick(&self) -> bool {
+        !self.is_slow
+    }
+
     /// Like [`Self::next`], but locks the store once and never waits for the history. Returns `None`, and consumes
     /// nothing, unless that gives a whole piece. [`Self::next`] then reports the end or the error.
     pub fn next_quick(&mut self, bytes_max: usize) -> Option<Bytes> {
