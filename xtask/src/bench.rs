@@ -14,5 +14,10 @@ pub(crate) fn run(args: &[String]) -> Result<ExitCode> {
     pgo::use_profile(&mut build);
     must(&mut build)?;
     let compare = ["run", "--profile", "dist", "--locked", "--package", "quorate-benches"];
-    step::run(cargo(compare).args(["--bin", "compare", "--"]).args(args))
+    let mut compare = cargo(compare);
+    compare.args(["--bin", "compare", "--"]).args(args);
+    if pgo::has_profile() {
+        compare.arg("--pgo");
+    }
+    step::run(&mut compare)
 }

@@ -46,10 +46,15 @@ pub(crate) fn run(mut build_server: Command) -> Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
+/// Whether a profile has been recorded.
+pub(crate) fn has_profile() -> bool {
+    profile().is_file()
+}
+
 /// Makes a `dist` build use the recorded profile, if there is one.
 pub(crate) fn use_profile(build: &mut Command) {
     let profile = profile();
-    if profile.is_file() {
+    if has_profile() {
         eprintln!(
             "optimising with {}; after changes, run `cargo xtask pgo` again",
             profile.display()

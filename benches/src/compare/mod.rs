@@ -8,7 +8,6 @@ mod audit;
 mod bars;
 mod busy_cores;
 mod cases;
-mod chart;
 mod client;
 mod cluster;
 mod container;
@@ -28,11 +27,13 @@ mod machine;
 mod million;
 mod options;
 mod outcome;
+mod page;
 mod pages;
 mod partial_faults;
 mod processes;
 mod restart;
 mod rounds;
+mod run;
 mod security;
 mod server;
 mod shedding;
@@ -48,7 +49,6 @@ use anyhow::{Context as _, Result, ensure};
 use clap::Parser as _;
 
 use options::Options;
-use outcome::Outcome;
 
 /// The `compare` program.
 ///
@@ -59,35 +59,17 @@ use outcome::Outcome;
 pub fn main() -> Result<()> {
     let options = Options::parse();
     options.check()?;
-    let bench = options::Bench::prepare(&options)?;
-    signals::end_processes_on_signal(&bench);
-    let mut outcome = Outcome::new(&bench)?;
-    for &members in &options.members {
-        rounds::run(&bench, members, &mut outcome)?;
-        footprint::run(&bench, members, &mut outcome)?;
-        failover::run(&bench, members, &mut outcome)?;
-        restart::run(&bench, members, &mut outcome)?;
-        restart::run_cold(&bench, members, &mut outcome)?;
-        million::run(&bench, members, &mut outcome)?;
-        during_snapshot::run(&bench, members, &mut outcome)?;
-        audit::run(&bench, members, &mut outcome)?;
-        large::run(&bench, members, &mut outcome)?;
-        large_member::run(&bench, members, &mut outcome)?;
-        greedy::run(&bench, members, &mut outcome);
-        greedy::presets::run(&bench, members, &mut outcome);
-        soak::run(&bench, members, &mut outcome)?;
-        partial_faults::run(&bench, members, &mut outcome)?;
+    if options.write_docs {
+        return page::run(&options);
     }
+    let bench = run::prepare(&options)?;
+    let outcome = run::measure(&bench)?;
     bench.progress.finish_and_clear();
     if let Some(path) = &options.json {
         let json = serde_json::to_vec_pretty(&outcome)?;
         std::fs::write(path, json).with_context(|| format!("cannot write {}", path.display()))?;
     }
     std::io::stdout().write_all(table::markdown(&outcome).as_bytes())?;
-    if let Some(path) = &options.chart {
-        let svg = chart::svg(&outcome)?;
-        std::fs::write(path, svg).with_context(|| format!("cannot write {}", path.display()))?;
-    }
     let has_results = !outcome.figures.is_empty() || !outcome.partial_faults.is_empty();
     ensure!(has_results, "no case was run: see --cases in --help");
     ensure!(outcome.failures.is_empty(), "{}", outcome.failures.join("; "));

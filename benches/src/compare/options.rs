@@ -59,7 +59,7 @@ pub struct Options {
     pub members: Vec<usize>,
     /// Milliseconds added to every round trip between members. Clients are not delayed. Default: 2, or 0 for a plain cluster.
     #[arg(long, value_parser = clap::value_parser!(u64).range(..=200))]
-    round_trip_ms: Option<u64>,
+    pub round_trip_ms: Option<u64>,
     /// Milliseconds added to every fsync of a server. Needs strace.
     #[arg(long, default_value_t = 0, value_parser = clap::value_parser!(u64).range(..=200))]
     pub fsync_ms: u64,
@@ -127,9 +127,15 @@ pub struct Options {
     /// Also write all results to this JSON file.
     #[arg(long)]
     pub json: Option<PathBuf>,
-    /// Also draw the throughput of get-100, put-100, objects-mixed and put-1m into this SVG file.
+    /// Run the cases of docs/design/performance.md beside --etcd35, and rewrite its tables and the README's chart.
+    /// Needs root, and a checkout without changes.
+    #[arg(long, conflicts_with_all = [
+        "servers", "members", "cases", "faults", "plain", "together", "earlier", "other_etcd", "round_trip_ms", "fsync_ms", "json",
+    ])]
+    pub write_docs: bool,
+    /// State on that page that --ours was built with PGO. `cargo xtask bench` sets this when it is true.
     #[arg(long)]
-    pub chart: Option<PathBuf>,
+    pub pgo: bool,
 }
 
 const EXAMPLES: &str = "Examples:
@@ -244,12 +250,19 @@ impl Bench {
             .with_context(|| format!("cannot create --work-dir {}", work_dir.display()))?;
         let work_dir = work_dir.canonicalize()?;
         let directory = tempfile::Builder::new().prefix("run-").tempdir_in(work_dir)?;
-        let turns = cases::selected(options).count() * options.rounds * servers.len();
-        let progress = ProgressBar::new((turns * options.members.len()) as u64);
+        let progress = ProgressBar::new(0);
         let style = ProgressStyle::with_template("{elapsed} {bar:20} {pos}/{len} turns: {msg}");
         progress.set_style(style.expect("the template is a constant"));
         let (options, processes) = (options.clone(), Processes::default());
         Ok(Self { options, servers, processes, directory, progress })
+    }
+
+    /// Makes the progress bar count the turns of the current options.
+    pub fn restart_progress(&self) {
+        let turns =
+            cases::selected(&self.options).count() * self.options.rounds * self.servers.len();
+        self.progress.set_length((turns * self.options.members.len()) as u64);
+        self.progress.set_position(0);
     }
 
     /// Prints a line above the progress bar.

@@ -47,6 +47,14 @@ impl CaseOutcome {
         values
     }
 
+    /// Each server's errors, summed rather than averaged, because even a single error matters.
+    pub fn errors(&self) -> BTreeMap<ServerKind, f64> {
+        let total = |turns: &[RoundResult]| {
+            turns.iter().map(|turn| turn.report.errors_total()).sum::<u64>()
+        };
+        self.turns.iter().map(|(&kind, turns)| (kind, total(turns) as f64)).collect()
+    }
+
     /// The median over the turns of each server.
     pub fn medians(&self, measure: impl Fn(&RoundResult) -> f64) -> BTreeMap<ServerKind, f64> {
         let turns = self.turns.iter();

@@ -15,6 +15,10 @@ use crate::compare::outcome::{CaseOutcome, Outcome, RoundResult};
 use crate::compare::turn::Turn;
 use crate::load::{self, Workload};
 
+/// The names of two measures.
+pub const DISK_BYTES: &str = "disk bytes per value byte";
+pub const DATABASE_BYTES: &str = "database bytes per value byte";
+
 /// Measures every case that was asked for with clusters of this size.
 ///
 /// # Errors
@@ -56,7 +60,7 @@ fn run_on_dataset(
         outcome.figures.extend(figures(spec, &measured));
         let disk = measured.disk_bytes_per_value_byte();
         if !disk.is_empty() {
-            outcome.add(members, spec.label, "disk bytes per value byte", disk, spec.disk);
+            outcome.add(members, spec.label, DISK_BYTES, disk, spec.disk);
         }
         outcome.cases.push(measured);
     }
@@ -90,7 +94,7 @@ fn start(
         clusters.push(cluster);
     }
     if !sizes.is_empty() {
-        outcome.add(members, "loaded objects", "database bytes per value byte", sizes, None);
+        outcome.add(members, "loaded objects", DATABASE_BYTES, sizes, None);
     }
     Ok(clusters)
 }

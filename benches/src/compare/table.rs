@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
 use crate::compare::figure::Figure;
-use crate::compare::outcome::{CaseOutcome, Outcome, RoundResult};
+use crate::compare::outcome::{Outcome, RoundResult};
 use crate::compare::partial_faults;
 use crate::compare::server::ServerKind;
 
@@ -73,17 +73,10 @@ fn write_cases(text: &mut String, outcome: &Outcome) -> std::fmt::Result {
             cell(|turn| turn.report.p999_us),
             cell(|turn| turn.report.max_us),
             cell(|turn| turn.cpu_us_per_op),
-            join(outcome, &errors(case)),
+            join(outcome, &case.errors()),
         )?;
     }
     Ok(())
-}
-
-/// Each server's errors, summed rather than averaged, because even a single error matters.
-fn errors(case: &CaseOutcome) -> BTreeMap<ServerKind, f64> {
-    let total =
-        |turns: &[RoundResult]| turns.iter().map(|turn| turn.report.errors_total()).sum::<u64>();
-    case.turns.iter().map(|(&kind, turns)| (kind, total(turns) as f64)).collect()
 }
 
 fn join(outcome: &Outcome, values: &BTreeMap<ServerKind, f64>) -> String {

@@ -18,31 +18,23 @@ const BAR_WIDTH_MAX: f64 = 300.0;
 const COLOURS: [&str; 2] = ["#1f6feb", "#9aa4af"];
 
 /// The cases that are drawn, each with a title for readers who do not know the benchmark.
-const CASES: [(&str, &str); 4] = [
+pub const CASES: [(&str, &str); 4] = [
     ("get-100", "Reading small values"),
     ("put-100", "Writing small values"),
     ("objects-mixed", "A Kubernetes-like workload"),
     ("put-1m", "Writing 1 MiB values"),
 ];
 
-/// Draws [`CASES`] for the last cluster size, beside the etcd of the last column.
+/// Draws [`CASES`].
 ///
 /// # Errors
-/// When the run lacks Quorate, an etcd or one of those cases.
+/// When the run lacks one of those cases.
 pub fn svg(outcome: &Outcome) -> Result<String> {
-    let members = outcome.cases.last().context("--chart needs a load case")?.members;
-    let etcd = outcome.servers.iter().rfind(|(kind, _)| kind.is_etcd());
-    let (etcd, version) = etcd.context("--chart needs an etcd in --servers")?;
-    let etcd_name = version.replace(" Version:", "");
+    let etcd_name = outcome.servers[&ServerKind::Etcd35].replace(" Version:", "");
     let (mut rows, mut height) = (String::new(), HEAD_HEIGHT);
     for (name, title) in CASES {
-        let mut cases = outcome.cases.iter().filter(|case| case.members == members);
-        let case = cases.find(|case| Some(case.label) == label(name));
-        let case = case.with_context(|| format!("--chart needs {name} in --cases"))?;
-        let rates = case.medians(|turn| turn.report.ops_per_s);
-        let ours = *rates.get(&ServerKind::Ours).context("--chart needs ours in --servers")?;
         let names = if rows.is_empty() { ["Quorate", etcd_name.as_str()] } else { ["", ""] };
-        rows += &row(height, title, [ours, rates[etcd]], names);
+        rows += &row(height, title, rates(outcome, name)?, names);
         height += ROW_HEIGHT;
     }
     let (round_trip_ms, cores, setup) =
@@ -50,11 +42,32 @@ pub fn svg(outcome: &Outcome) -> Result<String> {
     Ok(format!(
         r#"<svg xmlns="http://www.w3.org/2000/svg" width="{WIDTH}" height="{height}" font-family="sans-serif" font-size="12">
 <rect width="{WIDTH}" height="{height}" fill="white"/>
-<text x="10" y="18" font-weight="bold">Operations per second: cluster of {members}, {round_trip_ms} ms apart, on {cores} shared cores</text>
+<text x="10" y="18" font-weight="bold">Operations per second: three members, {round_trip_ms} ms apart, on {cores} shared cores</text>
 <text x="10" y="34">Set-up: {setup}. Each case has its own scale.</text>
 {rows}</svg>
 "#
     ))
+}
+
+/// The chart in words, for readers who do not see it.
+///
+/// # Errors
+/// As [`svg`].
+pub fn description(outcome: &Outcome) -> Result<String> {
+    let mut bars = Vec::new();
+    for (name, title) in CASES {
+        let [ours, etcd] = rates(outcome, name)?.map(|rate| cell(Some(rate)));
+        bars.push(format!("{title}: {ours} and {etcd}"));
+    }
+    Ok(format!("Operations per second, Quorate and etcd 3.5. {}", bars.join(". ")))
+}
+
+/// Quorate's and etcd's operations per second in one case.
+fn rates(outcome: &Outcome, name: &str) -> Result<[f64; 2]> {
+    let case = outcome.cases.iter().find(|case| Some(case.label) == label(name));
+    let case = case.with_context(|| format!("the chart needs the case {name}"))?;
+    let rates = case.medians(|turn| turn.report.ops_per_s);
+    Ok([rates[&ServerKind::Ours], rates[&ServerKind::Etcd35]])
 }
 
 fn label(name: &str) -> Option<&'static str> {
