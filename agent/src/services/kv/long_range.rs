@@ -176,7 +176,8 @@ impl LongRange {
     /// The size to ask of the next piece. Beside writes each piece waits for a timer, whose steps of 1 ms would slow
     /// small pieces down.
     fn piece_bytes(&self, is_beside_writes: bool) -> usize {
-        let is_quick = matches!(&self.pieces, Pieces::Range(pieces) if pieces.is_quick());
+        let is_quick =
+            matches!(&self.pieces, Pieces::Range(pieces) if pieces.copies_cached_values());
         if is_quick && !is_beside_writes {
             return backlog::piece_bytes().min(QUICK_PIECE_BYTES);
         }
@@ -236,7 +237,8 @@ impl Sending {
         }
         let place = ahead.clone().acquire_owned().await;
         let is_beside_writes = range.node.proposals_pending() > 0;
-        let bytes = range.piece_bytes(is_beside_writes).min(range.message_bytes);
+        let bytes_max = range.piece_bytes(is_beside_writes);
+        let bytes = bytes_max.min(range.message_bytes);
         if has_begun && is_beside_writes {
             range.fairness.wait_to_send_beside_writes(range.caller, bytes).await;
         } else if range.size == Size::Large {
@@ -246,7 +248,7 @@ impl Sending {
         // The connection counts the piece itself, as soon as it has it.
         let _memory = MemoryPermit::wait(range.pieces.next_bytes_max(bytes)).await;
         // The backlog may have grown during the waits.
-        let made = range.next_piece(bytes.min(backlog::piece_bytes())).await;
+        let made = range.next_piece(bytes_max.min(backlog::piece_bytes())).await;
         let (piece, range) = made.map_err(|error| failure(error, applied_at))?;
         let bytes = piece.unwrap_or_default();
         let piece = Bytes::from_owner(Piece { bytes, _place: place.ok() });

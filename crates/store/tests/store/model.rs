@@ -221,6 +221,8 @@ proptest! {
             }
             (_, expected) => return Err(TestCaseError::fail(format!("expected {expected:?}"))),
         };
+        // Otherwise a list of keys with long values would be sent in small pieces, one key in each.
+        prop_assert!(!(request.keys_only && pieces.copies_cached_values()));
         let mut whole = Vec::new();
         let puts: Vec<_> = ops.into_iter().filter(|op| matches!(op, Op::Put(_))).take(3).collect();
         prop_assert_eq!(pieces.bytes_left(), expected.len() as u64);

@@ -100,9 +100,9 @@ impl RangePieces {
         piece.map(Some)
     }
 
-    /// Whether [`Self::next_quick`] has not failed yet.
-    pub fn is_quick(&self) -> bool {
-        !self.is_slow
+    /// Whether the rows have values, and [`Self::next_quick`] has found all of them in memory so far.
+    pub fn copies_cached_values(&self) -> bool {
+        !self.is_slow && matches!(&self.rows, Rows::Index(walk) if !walk.is_keys_only())
     }
 
     /// Like [`Self::next`], but locks the store once and never waits for the history. Returns `None`, and consumes

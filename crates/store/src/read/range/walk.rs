@@ -52,6 +52,10 @@ impl Walk {
         self.count
     }
 
+    pub fn is_keys_only(&self) -> bool {
+        self.keys_only
+    }
+
     /// Rows still to come.
     pub fn rows_left(&self) -> u64 {
         self.rows_left
