@@ -108,12 +108,12 @@ impl Steps<'_> {
         })?;
         self.note("plain copy of the database, s", copy_s);
         self.note("replacement, s", took.as_secs_f64());
-        self.note("replacement by plain copy", took.as_secs_f64() / copy_s);
+        self.note("replacement, times a plain copy", took.as_secs_f64() / copy_s);
         self.note("leader's SQLite WAL, MB", wal_bytes as f64 / MB);
         let peak = |endpoint| self.cluster.memory_of(endpoint).map(|it| it.peak_bytes as f64);
         let (new, peers) = (peak(&follower)?, peak(&endpoints[0])?.max(peak(&endpoints[1])?));
         self.note("peak memory of the new member, MB", new / MB);
-        self.note("peak memory, new member by peers", new / peers);
+        self.note("peak memory of the new member, times its peers'", new / peers);
         Ok(())
     }
 

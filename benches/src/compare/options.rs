@@ -130,7 +130,7 @@ pub struct Options {
     /// Run the cases of docs/design/performance.md beside --etcd35, and rewrite its tables and the README's chart.
     /// Needs root, and a checkout without changes.
     #[arg(long, conflicts_with_all = [
-        "servers", "members", "cases", "faults", "plain", "together", "earlier", "other_etcd", "round_trip_ms", "fsync_ms", "json",
+        "ours", "servers", "members", "cases", "faults", "plain", "together", "earlier", "other_etcd", "round_trip_ms", "fsync_ms", "json",
     ])]
     pub write_docs: bool,
     /// State on that page that --ours was built with PGO. `cargo xtask bench` sets this when it is true.

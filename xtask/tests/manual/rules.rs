@@ -60,14 +60,16 @@ fn juju_debug_log_is_replayed() {
 }
 
 #[test]
-fn only_the_table_of_versions_names_commits() {
+fn only_the_table_of_versions_and_the_benchmark_name_commits() {
     for (name, text) in pages() {
         for paragraph in prose(&text).split("\n\n") {
             let is_table =
                 name == "docs/guide/upgrade.md" && paragraph.starts_with("| Release | Commit |");
+            let is_benchmark = name == "docs/design/performance.md"
+                && paragraph.starts_with("- Quorate at commit");
             let lines = paragraph.lines().filter(|line| !line.starts_with("    "));
             let mut words = lines.flat_map(|line| line.split(|c: char| !c.is_alphanumeric()));
-            assert_eq!(words.any(is_commit), is_table, "{name}: {paragraph}");
+            assert_eq!(words.any(is_commit), is_table || is_benchmark, "{name}: {paragraph}");
         }
     }
 }

@@ -79,14 +79,14 @@ impl Part {
             Self::Zones => with(&tables::LOAD_CASES.map(|(name, _)| name)),
             Self::Regions => Options {
                 round_trip_ms: Some(REGIONS_ROUND_TRIP_MS),
-                ..with(&["put-1", "get-follower-1", "put-100", "get-100"])
+                ..with(&["put-1", "put-follower-1", "get-follower-1", "put-100", "get-100"])
             },
             Self::Resources => with(&["footprint", "failover"]),
             Self::Greedy => {
                 Options { rounds: 1, ..with(&tables::GREEDY_CASES.map(|(name, _)| name)) }
             }
             Self::LargeMember => Options { members: vec![1], ..large },
-            Self::LargeCluster => Options { gigabytes: given.gigabytes / 3.0, ..large },
+            Self::LargeCluster => Options { gigabytes: (given.gigabytes / 3.0).ceil(), ..large },
         }
     }
 
@@ -104,8 +104,8 @@ impl Part {
 /// Runs every part, and then writes the page, the chart and the README.
 ///
 /// # Errors
-/// When the checkout has changes or a part cannot finish; nothing is written then. Also, after writing, when Quorate has
-/// failed a check.
+/// When the checkout has changes or a part ends with an error; nothing is written then. Also, after writing, when Quorate
+/// has failed a check or has not finished a row.
 pub fn run(given: &Options) -> Result<()> {
     ensure!(
         rustix::process::geteuid().is_root(),
@@ -203,7 +203,9 @@ mod tests {
 
     #[test]
     fn options_that_would_make_the_text_of_the_page_untrue_are_refused() {
-        for option in ["--plain", "--together", "--earlier=a", "--fsync-ms=2", "--cases=put-1"] {
+        for option in
+            ["--ours=a", "--plain", "--together", "--earlier=a", "--fsync-ms=2", "--cases=put-1"]
+        {
             assert!(Options::try_parse_from(["compare", option]).is_ok(), "{option}");
             assert!(
                 Options::try_parse_from(["compare", "--write-docs", option]).is_err(),

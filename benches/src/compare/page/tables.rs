@@ -126,7 +126,8 @@ pub fn large(outcome: &Outcome) -> String {
     let case = outcome.figures.first().map_or("", |figure| &figure.case);
     let mut lines = head(&[&format!("{case} on each member"), "Quorate"]);
     for figure in &outcome.figures {
-        lines += &line(&[capitalised(figure.measure), figure_cell(Some(figure))]);
+        let ours = figure.values.get(&ServerKind::Ours).copied();
+        lines += &line(&[capitalised(figure.measure), cell(ours)]);
     }
     lines
 }
@@ -147,9 +148,9 @@ fn figure_cell(figure: Option<&Figure>) -> String {
 
 fn pair(better: Better, values: &BTreeMap<ServerKind, f64>) -> String {
     let ours = values.get(&ServerKind::Ours).copied();
-    let Some(&etcd) = values.get(&ServerKind::Etcd35) else { return cell(ours) };
-    let cells = [cell(ours), cell(Some(etcd))];
-    let is_etcd_best = better.best(ours.into_iter().chain([etcd])) == Some(etcd);
+    let etcd = values.get(&ServerKind::Etcd35).copied();
+    let cells = [cell(ours), cell(etcd)];
+    let is_etcd_best = better.best(ours.into_iter().chain(etcd)) == etcd;
     if is_etcd_best && cells[0] != cells[1] {
         format!("**{}**", cells.join(" / "))
     } else {
@@ -182,7 +183,7 @@ mod tests {
         assert_eq!(pair(Better::Higher, &both(4.7, 3.5)), "4.7 / 3.5");
         assert_eq!(pair(Better::Higher, &both(900.0, 2000.0)), "**900 / 2,000**");
         assert_eq!(pair(Better::Lower, &both(200.2, 200.1)), "200 / 200");
-        assert_eq!(pair(Better::Lower, &BTreeMap::from([(ServerKind::Ours, 7.0)])), "7");
+        assert_eq!(pair(Better::Lower, &BTreeMap::from([(ServerKind::Ours, 7.0)])), "7 / -");
         assert_eq!(pair(Better::Lower, &BTreeMap::from([(ServerKind::Etcd35, 7.0)])), "**- / 7**");
     }
 
