@@ -194,7 +194,7 @@ impl Command {
             Self::Auth(command) => command.run(context).await,
             Self::User(command) => command.run(context).await,
             Self::Role(command) => command.run(context).await,
-            Self::Tls(command) => command.run(context),
+            Self::Tls(command) => command.run(context).await,
             Self::Check(command) => command.run(context).await,
             Self::Completion(command) => command.run(context),
             Self::Options => Ok(context.printer.line(crate::flags::options().trim_end())?),

@@ -15,7 +15,8 @@ pub fn add(suite: &mut Suite) {
         [
             endless_input_is_refused_in_one_line,
             del_warns_of_a_range_unless_it_is_confirmed,
-            root_without_a_password_needs_its_certificate
+            root_without_a_password_needs_its_certificate,
+            tls_warns_once_of_ca_keys_that_git_ignores
         ]
     );
 }
@@ -24,6 +25,7 @@ pub fn add(suite: &mut Suite) {
 fn errors_of(directory: &Path, words: &str) -> String {
     let mut command = Command::new(QUORATECTL);
     command.env_clear().env("ETCDCTL_ENDPOINTS", "unix://no").current_dir(directory);
+    command.envs(std::env::var_os("PATH").map(|path| ("PATH", path)));
     let output = command.arg("--command-timeout=10ms").args(words.split(' ')).output().unwrap();
     String::from_utf8(output.stderr).unwrap()
 }
@@ -84,5 +86,25 @@ fn endless_input_is_refused_in_one_line() {
         let text = String::from_utf8_lossy(&output.stderr);
         assert!(text.contains(expected) && text.lines().count() == 1, "{words}: {text}");
         assert_eq!(output.status.code(), Some(code), "{words}: {text}");
+    }
+}
+
+fn tls_warns_once_of_ca_keys_that_git_ignores() {
+    let checkout = tempfile::tempdir().unwrap();
+    assert!(
+        Command::new("git").arg("init").arg(checkout.path()).output().unwrap().status.success()
+    );
+    std::fs::write(checkout.path().join(".gitignore"), "/ignored").unwrap();
+    for (index, command) in
+        ["cluster 10.0.0.1", "member m1 10.0.0.1", "client app"].iter().enumerate()
+    {
+        let run_in =
+            |parent| errors_of(checkout.path(), &format!("tls {command} --dir {parent}/{index}"));
+        let errors = run_in("ignored");
+        assert!(
+            errors.starts_with("Warning: git ignores the CA keys in ignored/"),
+            "{command}: {errors}"
+        );
+        assert_eq!([run_in("ignored"), run_in("tracked")], ["", ""], "{command}");
     }
 }

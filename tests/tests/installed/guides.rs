@@ -162,7 +162,9 @@ fn fingerprint(lab: &Lab) -> String {
 
 async fn guide_for_own_tools_runs_as_printed() {
     let (mut guide, lab) = (Recipes::of("own tools"), Lab::start(&HOSTS).await);
-    lab.run("cargo install --locked --path ctl; cargo xtask release");
+    lab.run(
+        "cargo install --locked --path ctl; cargo xtask release; cp target/release-archive/*.deb .",
+    );
     lab.run(&guide.take("Set up hosts"));
     accepts_only_tls_with_a_certificate(&lab);
     lab.run_as_root(&guide.take("Give an application access"));

@@ -224,10 +224,10 @@ async fn hosts_of_the_newest_release_are_adopted_and_get_new_cas() {
         ));
     }
     lab.run(&format!(
-        "mkdir -p target/release-archive; dpkg-deb --raw-extract $QUORATE_TEST_PACKAGE earlier\n\
+        "dpkg-deb --raw-extract $QUORATE_TEST_PACKAGE earlier\n\
          cp {0}/quorate {0}/quoratectl earlier/usr/bin; PATH=$PWD/earlier/usr/bin:$PATH\n\
-         dpkg-deb -Znone --build earlier target/release-archive/quorate_earlier.deb\n{by_hand}\n\
-         rm target/release-archive/*; {TOOLS}; mkdir old; cp tls/root.* old\n\
+         dpkg-deb -Znone --build earlier quorate_earlier.deb\n{by_hand}\n\
+         rm quorate_earlier.deb; {TOOLS}; mkdir old; cp tls/root.* old\n\
          for host in $HOSTS; do ssh root@$host 'echo log-level: warn >>/etc/quorate/quorate.yaml\n\
          sed -i s/^BACKUP_FLAGS=.*/BACKUP_FLAGS=--keep=9/ /etc/quorate/backup.env'; done",
         earlier.parent().unwrap().display()

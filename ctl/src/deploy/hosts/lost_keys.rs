@@ -12,8 +12,9 @@ use super::record::file_differences;
 use super::remote::admin::{ListedMember, MemberEntry};
 use super::state::Rotation;
 use super::survey::{Report, Survey};
-use super::{certificates, checks, file, generation, ignored_keys, new_file, rotate_ca};
+use super::{certificates, checks, file, generation, new_file, rotate_ca};
 use crate::deploy::tls::files::{self, PUBLIC, failed};
+use crate::deploy::tls::ignored_keys;
 use crate::deploy::tls::pki::Pki;
 use crate::model::failure::Failure;
 

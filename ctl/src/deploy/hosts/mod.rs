@@ -10,7 +10,7 @@
 //! | `file`, `state`, `settings`, `record`, `etcd_settings` | the formats of the files on the workstation and on the hosts |
 //! | `remote` | one connection to each host, and the typed operations on it |
 //! | `deployment`, `new_file`, `generation`, `file_base` | the workstation's directory, and whether it is current |
-//! | `survey`, `situation`, `checks`, `store_owner`, `ignored_keys`, `preflight` | observe and refuse |
+//! | `survey`, `situation`, `checks`, `store_owner`, `preflight` | observe and refuse |
 //! | `plan`, `stop_rule` | decide, without I/O |
 //! | `steps`, `waits`, `certificates`, `revocations`, `abandoned`, `summary` | execute |
 //! | `up`, `status`, `restore`, `recover`, `rotate_ca`, `lost_keys`, `destroy` | the commands |
@@ -27,7 +27,6 @@ mod etcd_settings;
 mod file;
 mod file_base;
 mod generation;
-mod ignored_keys;
 mod lost_keys;
 mod new_file;
 mod own_backups;

@@ -8,9 +8,9 @@ use super::plan::{Phase, Plan, Step, plan};
 use super::steps::Executor;
 use super::survey::Survey;
 use super::{
-    abandoned, certificates, generation, ignored_keys, preflight, revocations, situation,
-    store_owner, summary,
+    abandoned, certificates, generation, preflight, revocations, situation, store_owner, summary,
 };
+use crate::deploy::tls::ignored_keys;
 use crate::model::failure::Failure;
 
 /// One round starts a cluster that is down, one changes it, and one repairs what happened meanwhile.

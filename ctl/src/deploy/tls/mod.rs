@@ -5,6 +5,7 @@ mod cluster;
 pub mod files;
 pub mod host_certificates;
 pub mod host_files;
+pub mod ignored_keys;
 pub mod ledger;
 pub mod member;
 pub mod own_ca;
@@ -110,7 +111,30 @@ pub struct List {
 
 impl Tls {
     /// Runs the selected `tls` subcommand. Contacts no cluster.
-    pub fn run(self, context: &mut Context) -> Result<(), Failure> {
+    pub async fn run(self, context: &mut Context) -> Result<(), Failure> {
+        let new_directory = self.new_directory();
+        self.execute(context)?;
+        // Only a warning: these commands have no --yes, and scripts written for earlier releases must keep working.
+        if let Some(directory) = new_directory
+            && let Some(warning) = ignored_keys::warning(&directory).await
+        {
+            crate::output::complain(&warning)?;
+        }
+        Ok(())
+    }
+
+    /// The directory in which the command will create the CAs, if it has none yet.
+    fn new_directory(&self) -> Option<PathBuf> {
+        let directory = match self {
+            Self::Cluster(new) | Self::Client(new) | Self::Member(NewMember { new, .. }) => {
+                &new.place.dir
+            }
+            Self::Renew(_) | Self::Revoke(_) | Self::List(_) => return None,
+        };
+        (!CaDirectory::exists(directory)).then(|| directory.clone())
+    }
+
+    fn execute(self, context: &mut Context) -> Result<(), Failure> {
         match self {
             Self::Cluster(new) => {
                 let lines = cluster::write(&new.place.dir, &new.words, new.days)?;

@@ -21,7 +21,8 @@ use super::steps::Executor;
 use super::survey::{Report, Survey};
 use super::up::{self, Restart};
 use super::waits::{self, Goal};
-use super::{generation, ignored_keys, preflight, revocations, store_owner};
+use super::{generation, preflight, revocations, store_owner};
+use crate::deploy::tls::ignored_keys;
 use crate::model::failure::Failure;
 pub use source::Source;
 

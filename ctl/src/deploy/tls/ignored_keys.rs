@@ -6,7 +6,7 @@ use std::time::Duration;
 use tokio::process::Command;
 use tokio::time::timeout;
 
-use crate::deploy::tls::ca_directory::CaDirectory;
+use super::ca_directory::CaDirectory;
 
 /// git reads only a few files, so it takes longer only on a file system that hangs.
 const GIT_TIMEOUT: Duration = Duration::from_secs(10);
@@ -22,6 +22,18 @@ pub async fn risk(directory: &Path) -> Option<String> {
     Some(format!(
         "git ignores the CA keys in {}, so git clean -x would delete them; use a directory outside the checkout \
          (--dir)",
+        tls.display()
+    ))
+}
+
+/// The warning about CAs that have just been created in `tls`, if git ignores their keys.
+pub async fn warning(tls: &Path) -> Option<String> {
+    if !git_ignores(tls, "ca.key").await {
+        return None;
+    }
+    Some(format!(
+        "Warning: git ignores the CA keys in {}, so git clean -x would delete them; move that directory out of \
+         the checkout.",
         tls.display()
     ))
 }
