@@ -5,6 +5,7 @@ mod audit;
 mod caller_limits;
 mod diagnostics;
 mod fairness;
+mod flood;
 mod gap;
 mod keys;
 mod lagging;

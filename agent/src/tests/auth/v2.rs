@@ -1,16 +1,13 @@
 //! v2 and v3 authentication side by side: neither opens the other's keys or locks out their owner.
 
-use std::pin::pin;
-
 use api::etcdserverpb::{AuthEnableRequest, AuthEnableResponse};
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
-use futures::future::{join_all, poll_immediate};
 use http::{HeaderMap, Method};
 use store::v2::{ErrorCode, New, Path, Write};
-use tokio::task::unconstrained;
 use transport::rpc::caller::{Caller, Connection, Entry};
 
+use super::flood;
 use super::world::AuthFixture;
 use crate::member::identify::auth::Credentials;
 use crate::member::model::audit_event::AuditClass;
@@ -130,31 +127,28 @@ async fn queued_v2_write_is_refused_after_its_permission_is_revoked() {
         let keys =
             RequestedKeys { path: path.clone(), has_trailing_slash: false, recursive: false };
         let permission = Some(Permission::Key { keys: &keys, writes: true });
-        let set = Write::Set(path, New { value: "x".repeat(100_000).into(), ..New::default() });
+        let set = Write::Set(
+            path,
+            New { value: "x".repeat(flood::VALUE_BYTES).into(), ..New::default() },
+        );
         v2::write(&world.member, &Principal::Guest, permission, CallerId::default(), set, false)
             .await
     };
-    {
-        let mut flood = pin!(unconstrained(join_all((0..20).map(&write))));
-        // The first writes keep their turns until the flood is polled again.
-        assert!(poll_immediate(&mut flood).await.is_none());
-        let queued = world.member.fairness.waiting();
-        assert!(queued > 0);
-        assert_eq!(status(&world, &owner, "PUT /auth/roles/guest", NO_GUESTS).await, 200);
+    let flood = flood::start(&world.member, &write).await;
+    assert_eq!(status(&world, &owner, "PUT /auth/roles/guest", NO_GUESTS).await, 200);
 
-        let mut refused = 0;
-        for (number, outcome) in flood.await.into_iter().enumerate() {
-            let found = status(&world, &owner, &format!("GET /keys/{number}"), "").await;
-            match outcome {
-                Ok(_) => assert_eq!(found, 200),
-                Err(error) => {
-                    assert_eq!((error.code, found), (ErrorCode::Unauthorized, 404));
-                    refused += 1;
-                }
+    let mut refused = 0;
+    for (number, outcome) in flood.await.into_iter().enumerate() {
+        let found = status(&world, &owner, &format!("GET /keys/{number}"), "").await;
+        match outcome {
+            Ok(_) => assert_eq!(found, 200),
+            Err(error) => {
+                assert_eq!((error.code, found), (ErrorCode::Unauthorized, 404));
+                refused += 1;
             }
         }
-        assert!(refused >= queued, "{refused} of {queued} queued writes were refused");
     }
+    assert!(refused >= flood::QUEUED_WRITES, "only {refused} queued writes were refused");
     assert_eq!(status(&world, &owner, "PUT /keys/next?value=1", "").await, 201);
     world.stop().await;
 }
