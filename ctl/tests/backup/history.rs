@@ -141,7 +141,8 @@ pub async fn a_wiped_cluster_with_the_old_id_begins_a_new_line(server: Server) {
     let second = fixture.json("backup create --to STORE --incremental --keep 1");
     assert_eq!(second["cluster_id"], first["cluster_id"]);
     assert_eq!(second["line"], 2);
-    fixture.assert_restorable().await;
+    // Without --line, the restore refuses if both clusters had chosen their identities before their backups.
+    assert_eq!(fixture.restore("--line 2").await.0.state(), fixture.state());
 
     let (restored, _) = fixture.restore("--line 1").await;
     assert_eq!(restored.state(), before);
