@@ -40,21 +40,6 @@ impl Contents {
         Self { keys: read_keys(store), ..store.read(Self::without_keys) }
     }
 
-    /// As [`Self::of`], for a new cluster. A sole member can expire v2 keys in the tick in which it starts, so that is undone.
-    pub fn at_start(store: &SharedStore) -> Self {
-        let mut contents = Self::of(store);
-        store.read(|store| {
-            // A new cluster's first event only records the raised index.
-            let events = store.v2().events().rev();
-            for expiry in events.take_while(|event| event.action == v2::Action::Expire) {
-                let node = expiry.previous.clone().expect("an expiry removes a node");
-                contents.v2_nodes.insert(expiry.path.as_str().into(), node);
-                contents.v2_index -= 1;
-            }
-        });
-        contents
-    }
-
     /// The state of a cluster that has had no write.
     pub fn empty() -> Self {
         Self { keys: Some(BTreeMap::new()), ..Self::without_keys(&Store::new(Default::default())) }

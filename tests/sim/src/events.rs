@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use raft::{Milestone, RecoveryPlan};
 
+use crate::contents::Contents;
 use crate::machine::network::MachineId;
 
 thread_local! {
@@ -12,6 +13,8 @@ thread_local! {
     static EVENTS: RefCell<Vec<Event>> = const { RefCell::new(Vec::new()) };
     /// The inheritance rule empties this queue after every tick.
     static REPLACEMENTS: RefCell<Vec<Replacement>> = const { RefCell::new(Vec::new()) };
+    /// By cluster ID. The inheritance rule empties this too.
+    static FIRST_STATES: RefCell<BTreeMap<u64, (MachineId, Contents)>> = RefCell::default();
     static RUNNING: Cell<MachineId> = const { Cell::new(0) };
     /// The action of each machine's latest startup decision.
     static LAST_ACTIONS: RefCell<BTreeMap<MachineId, String>> = RefCell::default();
@@ -88,6 +91,18 @@ pub fn clear_last_actions() {
 /// The replacements since the last call.
 pub fn take_replacements() -> Vec<Replacement> {
     REPLACEMENTS.take()
+}
+
+/// Records the state with which the machine that runs has begun `cluster`, unless one is recorded already.
+pub fn add_first_state(cluster: u64, read: impl FnOnce() -> Contents) {
+    FIRST_STATES.with_borrow_mut(|states| {
+        states.entry(cluster).or_insert_with(|| (RUNNING.get(), read()));
+    });
+}
+
+/// The first states since the last call, by cluster ID.
+pub fn take_first_states() -> BTreeMap<u64, (MachineId, Contents)> {
+    FIRST_STATES.take()
 }
 
 /// The events since the last call.

@@ -1,6 +1,7 @@
 //! A machine with a service manager that runs one member.
 
 use std::collections::BTreeMap;
+use std::future::poll_fn;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,18 +12,20 @@ use agent::member::lifecycle::{Lifecycle, State};
 use agent::roles::boot::Boot;
 use agent::roles::member::{self, Restart, Supervisor, settings};
 use futures::FutureExt;
+use futures::future::LocalBoxFuture;
 use raft::{Advice, StartError};
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
+use crate::contents::Contents;
 use crate::events::{self, Event};
 use crate::machine::clock::{self, TICK};
 use crate::machine::image::Image;
 use crate::machine::process::{Hardware, Process};
 use crate::pod::Pod;
 use crate::setup::pick;
-use crate::trace;
+use crate::{lineage, trace};
 
 /// How long a process may take to exit after SIGTERM.
 const GRACE_PERIOD: Duration = Duration::from_secs(30);
@@ -150,6 +153,7 @@ impl Server {
             let supervisor = config.boot.is_on.then(|| self.supervisor(&config));
             member::live(config, supervisor)
         });
+        let life = record_first_state(lifecycle.clone(), life);
         let main = process.spawn(async move {
             let began = Instant::now();
             match life.await.map_err(anyhow::Error::downcast::<Restart>) {
@@ -365,6 +369,20 @@ impl Server {
     ) -> Option<JoinHandle<F::Output>> {
         self.running.as_ref().map(|it| it.process.spawn(query(it.lifecycle.clone())))
     }
+}
+
+/// Runs `life`, and records the state of a new cluster when its member has started. The end of that tick would be too late,
+/// because a sole member can commit writes by then.
+async fn record_first_state<T>(lifecycle: Arc<Lifecycle>, mut life: LocalBoxFuture<'_, T>) -> T {
+    poll_fn(|context| {
+        if let Some(member) = lifecycle.member()
+            && lineage::origin(member.node.cluster_id()).is_none()
+        {
+            events::add_first_state(member.node.cluster_id(), || Contents::of(&member.store));
+        }
+        life.poll_unpin(context)
+    })
+    .await
 }
 
 fn is_other_members_disk(error: &StartError) -> bool {

@@ -6,7 +6,6 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::PathBuf;
 
-use agent::member::Member;
 use anyhow::{Context, Result};
 
 use crate::cluster::Cluster;
@@ -41,7 +40,7 @@ struct Source {
 }
 
 impl Inheritance {
-    /// Must follow every tick, so that it sees a new cluster before the cluster's first write.
+    /// Must follow every tick, so that the clients know a new cluster's origin by the time of its first response.
     pub fn check(
         &mut self,
         cluster: &Cluster,
@@ -53,19 +52,25 @@ impl Inheritance {
             self.survivors
                 .insert(replacement.cluster, Source::survivor(server, replacement, state)?);
         }
+        for (id, (machine, contents)) in events::take_first_states() {
+            let outcome = self.check_first_state(id, contents, has_excuse);
+            outcome.map_err(|cause| format!("on {}, {cause}", cluster.servers[machine].label))?;
+        }
         for server in &cluster.servers {
-            let outcome = server.with_member(|member| self.check_member(member, has_excuse));
-            outcome.unwrap_or(Ok(())).map_err(|cause| format!("on {}, {cause}", server.label))?;
+            let id = server.with_member(|member| member.node.cluster_id());
+            if id.is_some_and(|id| lineage::origin(id).is_none()) {
+                return Err(format!("the first state of {}'s cluster is unknown", server.label));
+            }
         }
         Ok(())
     }
 
-    fn check_member(&mut self, member: &Member, has_excuse: bool) -> Result<(), String> {
-        let cluster = member.node.cluster_id();
-        if lineage::origin(cluster).is_some() {
-            return Ok(());
-        }
-        let contents = Contents::at_start(&member.store);
+    fn check_first_state(
+        &mut self,
+        cluster: u64,
+        contents: Contents,
+        has_excuse: bool,
+    ) -> Result<(), String> {
         let source = self.survivors.remove(&cluster).unwrap_or_else(|| Source::restored(&contents));
         let outcome = source.check(&contents);
         let parent = source.parent.map(|parent| {
