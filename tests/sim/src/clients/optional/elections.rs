@@ -20,7 +20,7 @@ use crate::clients::held::Held;
 use crate::clients::{Clients, Shared, findings};
 use crate::machine::clock::{self, seconds_between};
 use crate::setup::pick;
-use crate::trace;
+use crate::{lineage, trace};
 
 const CANDIDATES: usize = 2;
 const NAME: &str = "election";
@@ -36,7 +36,7 @@ const SILENCE_MAX: Duration = Duration::from_secs(45);
 struct Election {
     shared: Rc<Shared>,
     leases: Rc<LeaseSet>,
-    /// By cluster ID: the acknowledged calls of `Proclaim`.
+    /// By cluster ID: the leaders' acknowledged calls of `Proclaim`.
     proclaimed: RefCell<BTreeMap<u64, BTreeSet<Version>>>,
 }
 
@@ -50,6 +50,7 @@ struct Version {
 struct Leader<'a> {
     key: LeaderKey,
     lease: &'a Lease,
+    elected_in: u64,
     /// The cluster that must keep the key while the lease lasts. `None` after a failed `Campaign`, whose cleanup may delete
     /// the key at any time.
     kept_by: Option<u64>,
@@ -113,7 +114,8 @@ impl Election {
                 let cluster_id = response.header.context("no header")?.cluster_id;
                 let key = response.leader.context("no leader key")?;
                 let kept_by = (!has_failed).then_some(cluster_id);
-                return Ok(Leader { key, lease, kept_by, held: Held::begin("leadership") });
+                let held = Held::begin("leadership");
+                return Ok(Leader { key, lease, elected_in: cluster_id, kept_by, held });
             }
             (*connection, has_failed) = (self.shared.connect().await, true);
         }
@@ -144,8 +146,12 @@ impl Election {
                 "on server {server}, {key:?} has proclaimed after the later leader {other:?}"
             ));
         }
-        let version = Version { created: key.rev, modified: header.revision };
-        self.proclaimed.borrow_mut().entry(header.cluster_id).or_default().insert(version);
+        if header.cluster_id != leader.elected_in && began_with_older_key(header.cluster_id, key) {
+            trace::count("client proclaimed behind a leader that a new cluster has brought back");
+        } else {
+            let version = Version { created: key.rev, modified: header.revision };
+            self.proclaimed.borrow_mut().entry(header.cluster_id).or_default().insert(version);
+        }
         leader.kept_by = leader.kept_by.and(Some(header.cluster_id));
         leader.held.note_use(server);
         Ok(true)
@@ -220,6 +226,15 @@ impl Election {
         let proclaimed = self.proclaimed.borrow();
         proclaimed.iter().filter_map(|(id, versions)| Some((*id, *versions.last()?))).collect()
     }
+}
+
+/// A restore or a recovery can bring back the key of an earlier leader. As in etcd, `Proclaim` checks only the caller's own
+/// key, so it then succeeds for a candidate that no longer leads, and `Observe` does not report the value.
+fn began_with_older_key(cluster_id: u64, key: &LeaderKey) -> bool {
+    let origin = lineage::origin(cluster_id).expect("a cluster that responds has an origin");
+    let Some(keys) = &origin.contents.keys else { return true };
+    let prefix = format!("{NAME}/");
+    keys.values().any(|it| it.key.starts_with(prefix.as_bytes()) && it.create_revision < key.rev)
 }
 
 async fn read_queue(connection: &Connection, revision: i64) -> Result<RangeResponse> {
