@@ -236,17 +236,21 @@ pub fn check_leader_changes(
 
 /// `times` is how often the member on `server` has begun to shed its clients during the fault. Without a quorum, a well
 /// member may lose its leader before it learns that no other member serves.
+///
+/// `times_behind_leader` of them were under a leader behind a black hole. Its links stall one by one, so the writes through
+/// one follower can wait while the others still commit. To that follower, its own link is at fault.
 pub fn check_shedding(
     lasting: &LastingFault,
     has_quorum: bool,
     server: MachineId,
     times: u64,
+    times_behind_leader: u64,
 ) -> Result<(), String> {
     if times == 0 {
         return Ok(());
     }
     trace::count(format!("rule {SHEDDING_RULE}"));
-    if has_quorum && lasting.is_well(server) {
+    if has_quorum && lasting.is_well(server) && times > times_behind_leader {
         return Err(format!("server {server} is well and has shed its clients"));
     }
     let is_doubtful = lasting.doubtful.contains(&server);
