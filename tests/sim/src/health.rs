@@ -81,19 +81,43 @@ pub fn sheds(server: &Server) -> bool {
 
 /// When the members have begun to shed their clients.
 #[derive(Default)]
-pub struct SheddingStarts(BTreeMap<MachineId, Duration>);
+pub struct SheddingStarts(BTreeMap<MachineId, SheddingStart>);
+
+struct SheddingStart {
+    at: Duration,
+    /// The leader, if the member was lagging while that leader reported prompt commits.
+    prompt_leader: Option<MachineId>,
+}
 
 impl SheddingStarts {
     pub fn observe(&mut self, cluster: &Cluster) {
         for server in cluster.servers.iter().filter(|server| sheds(server)) {
-            self.0.entry(server.hardware.id).or_insert_with(clock::now);
+            self.0.entry(server.hardware.id).or_insert_with(|| SheddingStart {
+                at: clock::now(),
+                prompt_leader: prompt_leader_of_lagging(cluster, server),
+            });
         }
     }
 
     /// When `server` was first seen to shed.
     pub fn first(&self, server: MachineId) -> Option<Duration> {
-        self.0.get(&server).copied()
+        self.0.get(&server).map(|start| start.at)
     }
+
+    /// Whether `server` first shed because it was lagging while `leader` reported prompt commits.
+    pub fn lagged_behind(&self, server: MachineId, leader: MachineId) -> bool {
+        self.0.get(&server).is_some_and(|start| start.prompt_leader == Some(leader))
+    }
+}
+
+fn prompt_leader_of_lagging(cluster: &Cluster, follower: &Server) -> Option<MachineId> {
+    let leader = follower.with_member(|it| {
+        let leader = it.node.status().leader?;
+        let is_prompt = it.node.peer_condition(leader)?.commits_promptly;
+        (is_prompt && it.node.condition().is_lagging).then_some(leader)
+    })??;
+    let is_leader = |server: &&Server| server.with_member(|it| it.node.member_id()) == Some(leader);
+    cluster.servers.iter().find(is_leader).map(|server| server.hardware.id)
 }
 
 pub fn has_serving_leader(cluster: &Cluster) -> bool {

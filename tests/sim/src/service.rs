@@ -236,22 +236,22 @@ pub fn check_leader_changes(
 
 /// `times` is how often the member on `server` has begun to shed its clients during the fault. Without a quorum, a well
 /// member may lose its leader before it learns that no other member serves.
-///
-/// `times_behind_leader` of them were under a leader behind a black hole. Its links stall one by one, so the writes through
-/// one follower can wait while the others still commit. To that follower, its own link is at fault.
 pub fn check_shedding(
     lasting: &LastingFault,
     has_quorum: bool,
     server: MachineId,
     times: u64,
-    times_behind_leader: u64,
+    shedding_starts: &SheddingStarts,
 ) -> Result<(), String> {
     if times == 0 {
         return Ok(());
     }
     trace::count(format!("rule {SHEDDING_RULE}"));
-    if has_quorum && lasting.is_well(server) && times > times_behind_leader {
-        return Err(format!("server {server} is well and has shed its clients"));
+    if has_quorum && lasting.is_well(server) {
+        if !lagged_behind_black_hole(lasting, server, shedding_starts) {
+            return Err(format!("server {server} is well and has shed its clients"));
+        }
+        trace::count("follower that shed under a leader behind a black hole");
     }
     let is_doubtful = lasting.doubtful.contains(&server);
     let times_max = if is_doubtful { DOUBTFUL_SHEDS_MAX } else { SHEDS_MAX };
@@ -259,6 +259,17 @@ pub fn check_shedding(
         return Err(format!("server {server} flaps: it has shed its clients {times} times"));
     }
     Ok(())
+}
+
+/// A known limit: the links of a leader behind a black hole stall one by one, so the writes through one follower can wait
+/// while the leader still commits promptly. That follower cannot tell this from a fault of its own link.
+fn lagged_behind_black_hole(
+    lasting: &LastingFault,
+    server: MachineId,
+    shedding_starts: &SheddingStarts,
+) -> bool {
+    let Fault::MtuBlackHole(faulty) = lasting.fault else { return false };
+    shedding_starts.lagged_behind(server, faulty)
 }
 
 fn describe(client: &str, write: &FailedWrite, fault_began_at: Duration) -> String {

@@ -99,10 +99,8 @@ impl Simulation {
             self.run_without_writes(IDLE_FOR);
             clients = self.start_go_clients(&endpoints, &lasting.fault)?;
         }
-        let mut sheds_behind_leader = ShedCounts::new();
         if matches!(lasting.fault, Fault::MtuBlackHole(id) if id == first_leader) {
             self.check_leader_is_replaced(first_leader)?;
-            sheds_behind_leader = self.times_shed_since(&sheds_before)?;
         }
         // A leader that cannot commit may have stepped down by the time of the later request.
         let mut early_removal = None;
@@ -131,8 +129,7 @@ impl Simulation {
             self.check_none_sheds(&members)?;
         }
         for (server, times) in self.times_shed_since(&sheds_before)? {
-            let behind_leader = sheds_behind_leader.get(&server).copied().unwrap_or(0);
-            service::check_shedding(lasting, has_quorum, server, times, behind_leader)?;
+            service::check_shedding(lasting, has_quorum, server, times, &self.shedding_starts)?;
         }
         Ok(())
     }
