@@ -6,7 +6,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
-use api::etcdserverpb::{RangeRequest, RangeResponse};
+use api::etcdserverpb::{RangeRequest, RangeResponse, ResponseHeader};
 use api::v3electionpb::{
     CampaignRequest, CampaignResponse, LeaderKey, LeaderRequest, LeaderResponse, ProclaimRequest,
     ResignRequest,
@@ -18,9 +18,10 @@ use super::{has_text, unique_value};
 use crate::clients::grpc::{AnyResponse, Connection};
 use crate::clients::held::Held;
 use crate::clients::{Clients, Shared, findings};
+use crate::lineage::{self, Kept};
 use crate::machine::clock::{self, seconds_between};
 use crate::setup::pick;
-use crate::{lineage, trace};
+use crate::trace;
 
 const CANDIDATES: usize = 2;
 const NAME: &str = "election";
@@ -146,14 +147,18 @@ impl Election {
                 "on server {server}, {key:?} has proclaimed after the later leader {other:?}"
             ));
         }
-        if header.cluster_id != leader.elected_in && began_with_older_key(header.cluster_id, key) {
+        leader.kept_by = leader.kept_by.and(Some(header.cluster_id));
+        leader.held.note_use(server);
+        // A cluster that lacks some writes can have an earlier leader's key again. As in etcd, `Proclaim` checks only the
+        // caller's own key, so it then succeeds for a candidate that does not lead, and `Observe` omits the value.
+        let may_be_displaced =
+            lineage::kept(leader.elected_in, header.cluster_id) != Some(Kept::ALL);
+        if may_be_displaced && !is_first_in_queue(connection, key, &header).await? {
             trace::count("client proclaimed behind a leader that a new cluster has brought back");
         } else {
             let version = Version { created: key.rev, modified: header.revision };
             self.proclaimed.borrow_mut().entry(header.cluster_id).or_default().insert(version);
         }
-        leader.kept_by = leader.kept_by.and(Some(header.cluster_id));
-        leader.held.note_use(server);
         Ok(true)
     }
 
@@ -228,13 +233,14 @@ impl Election {
     }
 }
 
-/// A restore or a recovery can bring back the key of an earlier leader. As in etcd, `Proclaim` checks only the caller's own
-/// key, so it then succeeds for a candidate that no longer leads, and `Observe` does not report the value.
-fn began_with_older_key(cluster_id: u64, key: &LeaderKey) -> bool {
-    let origin = lineage::origin(cluster_id).expect("a cluster that responds has an origin");
-    let Some(keys) = &origin.contents.keys else { return true };
-    let prefix = format!("{NAME}/");
-    keys.values().any(|it| it.key.starts_with(prefix.as_bytes()) && it.create_revision < key.rev)
+/// Whether `key` was the oldest key at the revision of the response with `header`.
+async fn is_first_in_queue(
+    connection: &Connection,
+    key: &LeaderKey,
+    header: &ResponseHeader,
+) -> Result<bool> {
+    let queue = read_queue(connection, header.revision).await?;
+    Ok(queue.kvs.iter().all(|it| it.create_revision >= key.rev))
 }
 
 async fn read_queue(connection: &Connection, revision: i64) -> Result<RangeResponse> {
