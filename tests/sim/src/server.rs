@@ -372,7 +372,7 @@ impl Server {
 }
 
 /// Runs `life`, and records the state of a new cluster when its member has started. The end of that tick would be too late,
-/// because a sole member can commit writes by then.
+/// because a sole member can commit writes by then. This relies on task order: a late read would fail the inheritance rule.
 async fn record_first_state<T>(lifecycle: Arc<Lifecycle>, mut life: LocalBoxFuture<'_, T>) -> T {
     poll_fn(|context| {
         if let Some(member) = lifecycle.member()
