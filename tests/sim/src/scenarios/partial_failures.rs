@@ -11,7 +11,7 @@ use crate::faults::recurring::RecurringFault;
 use crate::health::sheds;
 use crate::machine::clock;
 use crate::machine::disk::Disks;
-use crate::machine::network::MachineId;
+use crate::machine::network::{MachineId, SMALL_PACKET_BYTES_MAX};
 use crate::setup::{Platform, Setup};
 
 pub const ALL: &[Scenario] = &[
@@ -36,6 +36,10 @@ pub const ALL: &[Scenario] = &[
     ("links_of_the_leader_of_seven_drop_large_packets", || drop_large_packets(7, leader)),
     ("links_of_a_follower_drop_large_packets", || drop_large_packets(3, follower)),
     ("links_drop_large_packets_after_many_terms", links_drop_large_packets_after_many_terms),
+    ("only_forwarded_writes_meet_a_black_hole", || only_forwarded_writes_meet_a_black_hole(3)),
+    ("only_forwarded_writes_of_five_meet_a_black_hole", || {
+        only_forwarded_writes_meet_a_black_hole(5)
+    }),
 ];
 
 const FIREWALL_IDLE_MAX: Duration = Duration::from_secs(5);
@@ -89,6 +93,38 @@ fn drop_large_packets_in(mut script: Script, choose: fn(&Script) -> Vec<MachineI
     let (before, sick) = (script.member_ids(), choose(&script));
     let lasting = LastingFault::disabling(Fault::MtuBlackHole(sick[0]), sick);
     assert_eq!(script.check_service(&lasting), Ok(()));
+    script.expect_same_members(40, &before)
+}
+
+/// No large entry reaches the leader's log, so its own commits stay prompt. The successor has been lagging as a follower, and
+/// must keep its leadership all the same.
+fn only_forwarded_writes_meet_a_black_hole(size: usize) -> Script {
+    let put = |bytes| PutRequest {
+        key: "k".into(),
+        value: vec![b' '; bytes].into(),
+        ..PutRequest::default()
+    };
+    let mut script = Script::running(Setup::of_size(size));
+    let (before, faulty, followers) = (script.member_ids(), script.leader(), script.followers());
+    script.clients.set_read_only(true);
+    script.wait(2);
+    let next_term = script.terms()[faulty].map(|term| term + 1);
+    script.begin(Fault::MtuBlackHole(faulty));
+    let began_at = clock::now();
+    while clock::now() < began_at + Duration::from_secs(7) {
+        drop(script.clients.call::<()>(faulty, "KV/Put", put(1)));
+        for follower in &followers {
+            drop(script.clients.call::<()>(*follower, "KV/Put", put(SMALL_PACKET_BYTES_MAX)));
+        }
+        script.run_for(Duration::from_millis(250));
+    }
+    assert_ne!(script.leader(), faulty, "the faulty member still leads");
+    for follower in followers {
+        let outcome = script.call::<()>(follower, "KV/Put", put(SMALL_PACKET_BYTES_MAX));
+        outcome.expect("a large write commits");
+        assert_eq!(script.terms()[follower], next_term, "the leader has changed more than once");
+    }
+    script.clients.set_read_only(false);
     script.expect_same_members(40, &before)
 }
 

@@ -13,6 +13,7 @@ use tokio::sync::mpsc;
 use tokio::time::sleep;
 
 use crate::consensus::Shared;
+use crate::model::condition::thresholds::SAMPLE_PAUSE;
 use crate::model::condition::verdict::{Handover, HandoverCause};
 use crate::model::participation::{Action, Restriction, Verdict};
 use crate::peer::CAN_LEAD;
@@ -22,6 +23,9 @@ const LAST_RESORT_AFTER: Duration = Duration::from_secs(5);
 
 /// The delay after a failed leadership transfer.
 const RESIGN_RETRY: Duration = Duration::from_secs(5);
+
+/// How long the judge takes to notice that this member leads.
+const NEXT_VERDICT_WITHIN: Duration = SAMPLE_PAUSE.saturating_mul(2);
 
 /// The timeout of a member's response to [`CAN_LEAD`].
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(1);
@@ -36,9 +40,16 @@ const CORRUPT_LEADER_MESSAGE: &str = "this member's data is corrupt (alarm CORRU
 pub(super) async fn resign_when_due(shared: &Shared, mut orders: mpsc::Receiver<Handover>) {
     let participation = &shared.local.machine.participation;
     let mut leadership = shared.leadership.subscribe();
-    let (mut is_last_resort, mut has_failed) = (false, false);
+    let (mut is_last_resort, mut has_failed, mut has_led) = (false, false, false);
     loop {
         let current = *leadership.borrow_and_update();
+        let is_new_leader = current.is_self && !has_led;
+        has_led = current.is_self;
+        if is_new_leader && is_only_lagging(shared) {
+            // Its writes may have waited for its predecessor, so only a verdict on it as the leader counts.
+            sleep(NEXT_VERDICT_WITHIN).await;
+            continue;
+        }
         let campaign = participation.verdict(Action::Campaign);
         if campaign != Verdict::LastResort || current.leader.is_some() {
             is_last_resort = false;
@@ -105,6 +116,12 @@ fn is_corrupt(shared: &Shared) -> bool {
         == Some(Restriction::Corrupt)
 }
 
+/// Of the restrictions that deny leadership, lagging is listed last.
+fn is_only_lagging(shared: &Shared) -> bool {
+    shared.local.machine.participation.objection(Action::KeepLeadership)
+        == Some(Restriction::Lagging)
+}
+
 /// Carries out the judge's order, and logs the result.
 async fn hand_over(shared: &Shared, Handover { cause, unfit }: Handover) {
     if !shared.leadership.borrow().is_self {
@@ -117,7 +134,7 @@ async fn hand_over(shared: &Shared, Handover { cause, unfit }: Handover) {
         }
         HandoverCause::SlowLog => ("raft log fsyncs are slow", "check the disk"),
         HandoverCause::BlockedCommits => (
-            "entries do not reach the followers",
+            "writes wait on the links to the followers",
             "check this host's network for packet loss and a wrong MTU",
         ),
     };

@@ -122,9 +122,9 @@ impl Judge {
         let mut condition = self.judge_disks(sample);
         self.judge_contact(now, pause, sample, &mut condition);
 
-        self.measure_blocking(now, pause, sample);
         // A prompt member has applied this index.
         let due = self.last_index.note(now, sample.last_index, self.limits.prompt_commit);
+        self.measure_blocking(now, pause, sample, due);
         self.forget_late_predecessor(now, sample, due);
         let handover = self.judge_leadership(now, sample, due);
         let under_way =
@@ -261,8 +261,9 @@ impl Judge {
     }
 
     /// A leader blocks commits while an entry is overdue, and followers that are a quorum without the leader have
-    /// reported sound disks since then. Large entries get the time that a slow link needs.
-    fn measure_blocking(&mut self, now: Instant, pause: Duration, sample: &Sample) {
+    /// reported sound disks since then. Large entries get the time that a slow link needs. It also blocks them while the
+    /// writes of such a quorum do not reach its log.
+    fn measure_blocking(&mut self, now: Instant, pause: Duration, sample: &Sample, due: u64) {
         if !sample.is_leader {
             self.uncommitted.clear(sample.appended_bytes);
             self.blocking_for = Duration::ZERO;
@@ -270,13 +271,14 @@ impl Judge {
         }
         let oldest =
             self.uncommitted.note(now, sample.last_index, sample.appended_bytes, sample.committed);
-        let is_blocking = oldest.is_some_and(|batch| {
+        let blocks_entries = oldest.is_some_and(|batch| {
             let reported_from = batch.seen + self.limits.prompt_commit;
             let is_overdue = now >= reported_from + self.limits.link_allowance(batch.bytes);
             is_overdue
                 && sample.is_quorum(false, |peer| has_reported_sound_disks(peer, reported_from))
         });
-        if is_blocking {
+        let blocks_writes = sample.is_quorum(false, |peer| only_its_writes_wait(peer, due));
+        if blocks_entries || blocks_writes {
             self.blocking_for = self.limits.blocking_leader_after.min(self.blocking_for + pause);
         } else {
             let forgotten = pause / self.limits.blocking_forgotten_slower;
@@ -319,7 +321,9 @@ impl Judge {
         let predecessor_did_no_better =
             self.leader_was_late_at.is_some_and(|at| now - at < self.limits.same_fault_within);
         if self.blocking_for >= self.limits.blocking_leader_after && !predecessor_did_no_better {
-            let unfit = peers_that(sample, |peer| peer.reports(Condition::is_impaired));
+            let unfit = peers_that(sample, |peer| {
+                peer.reports(Condition::is_impaired) && !only_its_writes_wait(peer, due)
+            });
             return Some(Handover { cause: HandoverCause::BlockedCommits, unfit });
         }
         let (run, limit) = self.slow_run.zip(self.limits.slow_leader_after)?;
@@ -522,6 +526,13 @@ fn has_reported_sound_disks(peer: &Peer, since: Instant) -> bool {
     let is_quick = matches!(report.log_speed, Some(LogSpeed::Fast | LogSpeed::RecentlySlow));
     let is_impaired = report.condition.is_none_or(Condition::is_impaired);
     report.received >= since && is_quick && !is_impaired && peer.state != PeerState::Down
+}
+
+/// Whether a follower reports that it lags, although its disks are sound and it has applied the entries up to `due`.
+fn only_its_writes_wait(peer: &Peer, due: u64) -> bool {
+    let has_applied = peer.report.is_some_and(|report| report.applied >= due);
+    let is_quick = matches!(peer.log_speed(), Some(LogSpeed::Fast | LogSpeed::RecentlySlow));
+    has_applied && is_quick && peer.reports(|it| it.is_lagging && may_be_the_links_fault(it))
 }
 
 fn peers_that(sample: &Sample, holds: impl Fn(&Peer) -> bool) -> Vec<u64> {

@@ -156,6 +156,7 @@ impl World {
         let commits_promptly = leads && sample.committed == sample.last_index;
         let unready = Condition { has_write_quorum: true, ..Condition::default() };
         let serving = Condition { serves: true, commits_promptly, ..unready };
+        let lagging = Condition { is_lagging: true, ..unready };
         let stalled = Condition { is_log_stalled: true, ..Condition::default() };
         let (condition, log_speed) = match self.behaviours[at].as_str() {
             "serves" => (Some(serving), Some(LogSpeed::Fast)),
@@ -163,13 +164,15 @@ impl World {
             "was-slow" => (Some(serving), Some(LogSpeed::RecentlySlow)),
             "unready" => (Some(unready), Some(LogSpeed::Fast)),
             "stalled" => (Some(stalled), Some(LogSpeed::Slow)),
-            "lagging" => (Some(Condition { is_lagging: true, ..unready }), Some(LogSpeed::Fast)),
+            "lagging" | "behind" => (Some(lagging), Some(LogSpeed::Fast)),
+            "lagging-slow" => (Some(lagging), Some(LogSpeed::Slow)),
             "0.5" => (Some(serving), None),
             "0.4" => (None, None),
             "silent" | "down" | "reconnected" => return None,
             other => panic!("unknown behaviour: {other}"),
         };
-        Some(Report { received: self.now, applied: sample.committed, condition, log_speed })
+        let applied = if self.behaviours[at] == "behind" { 0 } else { sample.committed };
+        Some(Report { received: self.now, applied, condition, log_speed })
     }
 }
 

@@ -35,6 +35,6 @@ pub(crate) enum HandoverCause {
     StalledLog,
     /// Its raft log has had a long run of slow fsyncs.
     SlowLog,
-    /// Its entries wait, although the followers report sound disks.
+    /// Its entries or the followers' writes wait, although the followers report sound disks.
     BlockedCommits,
 }
