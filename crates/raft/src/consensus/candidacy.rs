@@ -43,7 +43,7 @@ struct Reasons {
     abstains: bool,
     is_restricted: bool,
     is_paused: bool,
-    /// This member has just given up leadership because its entries did not reach the followers.
+    /// This member has just given up leadership because writes waited on its links to the followers.
     stands_aside: bool,
 }
 

@@ -12,6 +12,7 @@ use storage::Log;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 
+use crate::consensus::group_commit::Backlog;
 use crate::consensus::leadership::Leadership;
 use crate::consensus::service::PeerReports;
 use crate::log::WriteProgress;
@@ -34,6 +35,7 @@ pub(crate) struct Sampler {
     pub(crate) leadership: watch::Receiver<Leadership>,
     pub(crate) role: watch::Receiver<RaftServerMetrics<TypeConfig>>,
     pub(crate) reports: Arc<PeerReports>,
+    pub(crate) backlog: Arc<Backlog>,
     pub(crate) request_timeout: Duration,
     pub(crate) limits: Thresholds,
 }
@@ -93,6 +95,7 @@ impl Sampler {
             writes,
             write_bytes: waiters.bytes_in_flight(),
             oldest_write: deadline.map(|deadline| deadline - self.request_timeout),
+            backlog_since: *self.backlog.lock(),
             probe,
             peers: other_voters.map(|id| self.reports.peer(id, local)).collect(),
         }

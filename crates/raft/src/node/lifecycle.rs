@@ -257,6 +257,7 @@ fn sampler(shared: &Shared, longest_sync: Arc<LongestSync>) -> Sampler {
         longest_sync,
         leadership: shared.leadership.subscribe(),
         role: shared.role.clone(),
+        backlog: shared.group_commit.backlog.clone(),
         reports: shared.service.peers.clone(),
         request_timeout: shared.request_timeout,
         limits: shared.service.limits,

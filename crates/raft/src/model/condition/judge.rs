@@ -38,13 +38,15 @@ pub(crate) struct Judge {
     /// Another member leads and serves, and does not commit promptly; and when that had last gone on for a while.
     leader_is_late: Streak,
     leader_was_late_at: Option<Instant>,
+    /// When a write through this member had last waited too long under a prompt leader.
+    write_was_slow_at: Option<Instant>,
     /// How long this member has run without a responsive leader.
     leaderless_for: Duration,
 
     uncommitted: Uncommitted,
     /// This member leads, and none of its entries is late.
     leads_promptly: Streak,
-    /// How long commits have waited for this leader's links. Shrinks slowly while they do not.
+    /// How long entries or forwarded writes have waited for this leader's links. Shrinks slowly while they do not.
     blocking_for: Duration,
     handover: Option<StartedHandover>,
 
@@ -103,6 +105,7 @@ impl Judge {
             leader_changed_at: None,
             leader_is_late: Streak::default(),
             leader_was_late_at: None,
+            write_was_slow_at: None,
             leaderless_for: Duration::ZERO,
             uncommitted: Uncommitted::default(),
             leads_promptly: Streak::default(),
@@ -228,7 +231,11 @@ impl Judge {
         let due = self.applied_by_peers.note(now, highest, self.limits.lagging_after);
         // Without a leader, no member can catch up.
         let is_behind = sample.applied < due && sample.leader.is_some();
-        condition.is_lagging = is_behind || self.has_slow_write(now, sample, is_isolated);
+        let has_slow_write = self.has_slow_write(now, sample, is_isolated);
+        if has_slow_write {
+            self.write_was_slow_at = Some(now);
+        }
+        condition.is_lagging = is_behind || has_slow_write;
 
         condition.has_write_quorum =
             sample.is_quorum(!condition.is_log_stalled, Peer::stores_entries);
@@ -261,8 +268,7 @@ impl Judge {
     }
 
     /// A leader blocks commits while an entry is overdue, and followers that are a quorum without the leader have
-    /// reported sound disks since then. Large entries get the time that a slow link needs. It also blocks them while the
-    /// writes of such a quorum do not reach its log.
+    /// reported sound disks since then. Large entries get the time that a slow link needs.
     fn measure_blocking(&mut self, now: Instant, pause: Duration, sample: &Sample, due: u64) {
         if !sample.is_leader {
             self.uncommitted.clear(sample.appended_bytes);
@@ -277,13 +283,27 @@ impl Judge {
             is_overdue
                 && sample.is_quorum(false, |peer| has_reported_sound_disks(peer, reported_from))
         });
-        let blocks_writes = sample.is_quorum(false, |peer| only_its_writes_wait(peer, due));
-        if blocks_entries || blocks_writes {
+        if blocks_entries || self.blocks_forwarded_writes(now, sample, due) {
             self.blocking_for = self.limits.blocking_leader_after.min(self.blocking_for + pause);
         } else {
             let forgotten = pause / self.limits.blocking_forgotten_slower;
             self.blocking_for = self.blocking_for.saturating_sub(forgotten);
         }
+    }
+
+    /// Whether the writes through a quorum of followers do not reach this leader, and another leader may do better.
+    fn blocks_forwarded_writes(&self, now: Instant, sample: &Sample, due: u64) -> bool {
+        let limits = &self.limits;
+        let is_overloaded = sample.backlog_since.is_some_and(|at| now >= at + limits.prompt_commit);
+        let predecessor_did_no_better =
+            self.write_was_slow_at.is_some_and(|at| now - at < limits.same_fault_within);
+        if is_overloaded || predecessor_did_no_better {
+            return false;
+        }
+        sample.is_quorum(false, |peer| {
+            let is_recent = peer.report.is_some_and(|it| now < it.received + limits.prompt_commit);
+            is_recent && only_its_writes_wait(peer, due)
+        })
     }
 
     /// A leader that has committed promptly for a while does not share its predecessor's fault.

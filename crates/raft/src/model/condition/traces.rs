@@ -57,6 +57,7 @@ impl World {
             writes: 0,
             write_bytes: 0,
             oldest_write: None,
+            backlog_since: None,
             probe: None,
             peers: Vec::new(),
         };
@@ -111,6 +112,7 @@ impl World {
             ["writes", count] => {
                 (sample.writes, sample.oldest_write) = (number(count) as usize, Some(self.now));
             }
+            ["backlog"] => sample.backlog_since = Some(self.now),
             ["suspended", seconds, "s"] => self.now += Duration::from_secs(number(seconds)),
             _ => panic!("unknown change: {change}"),
         }
