@@ -43,8 +43,8 @@
 
 - name: leader_ignores_its_commits
   file: crates/raft/src/model/condition/judge.rs
-  original: if is_blocking {
-  replacement: if is_blocking && !MUTANT {
+  original: blocks_entries || self.blocks_forwarded_writes(now, sample, due)
+  replacement: (ORIGINAL) && !MUTANT
 
 - name: quiet_connection_is_trusted
   file: crates/raft/src/peer/path.rs
