@@ -2,6 +2,8 @@
 
 use std::ops::ControlFlow;
 
+use parking_lot::RwLockWriteGuard;
+
 use crate::model::history::HistoryError;
 use crate::state::shared::SharedStore;
 
@@ -53,6 +55,8 @@ impl SharedStore {
             if store.skipped.is_some_and(|it| it.fills_cache) {
                 records.iter().for_each(|(at, record)| store.index.cache(*at, record, bytes_max));
             }
+            // After a plain unlock, this loop would take the lock again before a waiting thread wakes.
+            RwLockWriteGuard::unlock_fair(store);
         }
         let mut store = self.store.write();
         store.skipped = store.skipped.zip(rest).map(|(it, next)| SkippedValues { next, ..it });

@@ -4,6 +4,8 @@ pub(crate) mod apply;
 mod transaction;
 mod txn;
 
+use parking_lot::RwLockWriteGuard;
+
 use crate::model::change::Change;
 use crate::model::command::{Command, Op};
 use crate::model::history::HistoryError;
@@ -61,6 +63,8 @@ impl SharedStore {
             applied();
         }
         self.publish(&store);
+        // Reads that wait go first, also if the next batch is ready.
+        RwLockWriteGuard::unlock_fair(store);
         Ok(())
     }
 

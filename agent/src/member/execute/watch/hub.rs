@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use parking_lot::Mutex;
+use parking_lot::{Mutex, MutexGuard};
 use store::watch::{CatchUp, Counters, Delivery, Limits, Replay, StreamId};
 use store::{Change, HistoryError, Row};
 
@@ -201,12 +201,19 @@ impl Hub {
     async fn feed(&self, mut rows: &[Row]) {
         let work_max = host::limit("watch work per hold", WORK_PER_HOLD, 1..=8);
         while !rows.is_empty() {
-            let fed = self.state.lock().feed_some(rows, work_max);
-            rows = &rows[fed..];
+            rows = &rows[self.feed_some(rows, work_max)..];
             if !rows.is_empty() {
                 tokio::task::yield_now().await;
             }
         }
+    }
+
+    fn feed_some(&self, rows: &[Row], work_max: usize) -> usize {
+        let mut state = self.state.lock();
+        let fed = state.feed_some(rows, work_max);
+        // A request that waits for the lock goes before the next hold.
+        MutexGuard::unlock_fair(state);
+        fed
     }
 
     /// Runs one round of catch-up from history. Returns false if no watcher can make progress.
