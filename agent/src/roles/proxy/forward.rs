@@ -95,7 +95,7 @@ pub async fn open(
                     (refused, is_leaderless) = (Some(response), error == Error::NoLeader);
                 }
             }
-            Err(Failed::Unreached(reason, _)) => members.deactivate(member.clone(), &reason),
+            Err(Failed::Unreached(reason)) => members.deactivate(member.clone(), &reason),
             Err(Failed::Declined(reason)) => {
                 attempts.declined(attempt, &reason);
                 declined =
@@ -228,7 +228,7 @@ pub async fn fetch(
             Err(Failed::Declined(reason) | Failed::Lost(reason)) => {
                 members.avoid(member.clone(), &reason)
             }
-            Err(Failed::Unreached(reason, _)) => members.deactivate(member.clone(), &reason),
+            Err(Failed::Unreached(reason)) => members.deactivate(member.clone(), &reason),
         }
     }
     refusal(StatusCode::SERVICE_UNAVAILABLE, &nobody(members).to_string())

@@ -55,7 +55,7 @@ impl Replay {
         &mut self,
         member: &Upstream,
         has_alternative: bool,
-    ) -> Result<Response<CallAnswer>, Failed<Request<RequestBody>>> {
+    ) -> Result<Response<CallAnswer>, Failed> {
         declare_alternative(&mut self.head.headers, has_alternative);
         let mut calling = pin!(member.call(self.attempt()));
         tokio::select! {

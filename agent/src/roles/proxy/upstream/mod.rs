@@ -73,9 +73,9 @@ impl Security {
 }
 
 /// Why a member gave no answer.
-pub enum Failed<R> {
+pub enum Failed {
     /// The request was not sent, so it can be retried on another member.
-    Unreached(String, R),
+    Unreached(String),
     /// The member declined the request unprocessed, as when it sheds its clients. Another member may get the request.
     Declined(String),
     /// The request may have been executed.
@@ -134,14 +134,14 @@ impl Upstream {
     pub async fn call(
         &self,
         mut request: Request<RequestBody>,
-    ) -> Result<Response<CallAnswer>, Failed<Request<RequestBody>>> {
+    ) -> Result<Response<CallAnswer>, Failed> {
         *request.uri_mut() = self.uri(request.uri());
         request.headers_mut().remove(HOST);
         // The member may just have closed the cached connection, so retry once with a new one.
         for _ in 0..2 {
             let calls = match self.connected().await {
                 Ok(calls) => calls,
-                Err(error) => return Err(Failed::Unreached(error.to_string(), request)),
+                Err(error) => return Err(Failed::Unreached(error.to_string())),
             };
             match calls.call(request).await {
                 Ok(answer) => return Ok(answer),
@@ -152,7 +152,6 @@ impl Upstream {
         }
         Err(Failed::Unreached(
             "the member closed the connection before the request was sent".to_owned(),
-            request,
         ))
     }
 
@@ -163,7 +162,7 @@ impl Upstream {
     pub async fn fetch(
         &self,
         mut request: Request<Full<Bytes>>,
-    ) -> Result<Response<Incoming>, Failed<Request<Full<Bytes>>>> {
+    ) -> Result<Response<Incoming>, Failed> {
         let host = HeaderValue::from_str(self.authority.as_str())
             .expect("an authority is a valid header value");
         request.headers_mut().entry(HOST).or_insert(host);
@@ -184,10 +183,7 @@ impl Upstream {
         self.security.as_ref().is_some_and(|security| security.has_common_name)
     }
 
-    async fn send(
-        &self,
-        mut request: Request<Full<Bytes>>,
-    ) -> Result<Response<Incoming>, Failed<Request<Full<Bytes>>>> {
+    async fn send(&self, mut request: Request<Full<Bytes>>) -> Result<Response<Incoming>, Failed> {
         // A spare connection may be closed by the member at any moment: then a new one is made.
         while let Some(mut spare) = self.spare() {
             match spare.try_send_request(request).await {
@@ -203,7 +199,7 @@ impl Upstream {
         }
         let mut fresh = match self.open().await {
             Ok(fresh) => fresh,
-            Err(error) => return Err(Failed::Unreached(error.to_string(), request)),
+            Err(error) => return Err(Failed::Unreached(error.to_string())),
         };
         let sent = fresh.send_request(request).await;
         let response = sent.map_err(|error| Failed::Lost(error.to_string()))?;
