@@ -1,6 +1,6 @@
 # From the repository root: docker build -f deploy/Dockerfile -t quorate:0.6.0 .
 # `cargo xtask image` makes the same image without a registry.
-FROM rust:1.95-bookworm AS build
+FROM rust:1.100-bookworm AS build
 RUN apt-get update && apt-get install --yes --no-install-recommends busybox ca-certificates
 WORKDIR /source
 COPY . .

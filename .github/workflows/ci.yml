@@ -18,7 +18,7 @@ jobs:
     timeout-minutes: 90
     # The suites install Debian packages, and create namespaces and mounts.
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       options: --privileged --init
     steps:
       - uses: actions/checkout@v4

@@ -28,8 +28,8 @@ jobs:
         run: sudo rm -rf /usr/local/lib/android /usr/share/dotnet
       - name: Install Rust and etcdctl
         run: |
-          rustup toolchain install 1.95 --profile minimal
-          rustup default 1.95
+          rustup toolchain install 1.100 --profile minimal
+          rustup default 1.100
           sudo apt-get update
           sudo apt-get install --yes etcd-client
       - name: Set up LXD

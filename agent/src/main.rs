@@ -30,6 +30,7 @@ fn abort_on_panic() {
 
 fn main() -> ExitCode {
     abort_on_panic();
+    agent::process::allocator::configure();
     transport::open_files::raise_limit();
     let mut request = Request::from_process();
     if let Ok(Request::Start(config)) = &mut request {

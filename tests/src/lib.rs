@@ -34,6 +34,9 @@ pub mod v2;
 mod wait;
 mod web;
 
+// Stops a build for another system before this crate is compiled.
+use linux as _;
+
 pub use certificates::Certificates;
 pub use client::{CALL_TIMEOUT, Client, Duplex, MESSAGE_TIMEOUT, RpcResult};
 pub use cluster::{Cluster, ClusterConfig, STABLE_ELECTION_TIMEOUT};

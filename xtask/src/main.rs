@@ -26,6 +26,9 @@ use std::process::ExitCode;
 
 use clap::{Parser, Subcommand};
 
+// Stops a build for another system before this crate is compiled.
+use linux as _;
+
 /// Test, lint, benchmark and package Quorate, and regenerate its generated files.
 ///
 /// On a fresh machine, run `cargo xtask test`. It installs the tools that the tests need if it can, and lists the tests

@@ -1,6 +1,6 @@
 //! Operating system integration: signals, systemd, the allocator, memory locking and the process's user.
 
-pub(crate) mod allocator;
+pub mod allocator;
 pub(crate) mod mlock;
 pub(crate) mod signals;
 pub(crate) mod systemd;

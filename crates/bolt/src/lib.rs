@@ -15,6 +15,9 @@ mod format;
 mod reader;
 mod writer;
 
+// Stops a build for another system before this crate is compiled.
+use linux as _;
+
 pub use format::{DEPTH_MAX, KEY_BYTES_MAX, VALUE_BYTES_MAX};
 pub use reader::{Bucket, Cipher, Names, PageCensus, ReadError, Reader};
 pub use writer::{BUCKETS_MAX, BucketWriter, Finished, Outline, Sequential, WriteError, Writer};

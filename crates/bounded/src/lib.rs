@@ -10,6 +10,9 @@ use std::fs::{self, File};
 use std::io::{self, BufRead, ErrorKind, Read};
 use std::path::Path;
 
+// Stops a build for another system before this crate is compiled.
+use linux as _;
+
 /// Reads a stream to its end, consuming at most one byte more than `bytes_max`.
 ///
 /// # Errors

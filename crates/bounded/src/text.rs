@@ -3,6 +3,7 @@
 
 use std::io;
 use std::path::Path;
+use std::string::FromUtf16Error;
 
 const UTF8_BOM: &[u8] = &[0xef, 0xbb, 0xbf];
 const UTF16_LE_BOM: &[u8] = &[0xff, 0xfe];
@@ -35,15 +36,15 @@ fn decode(bytes: Vec<u8>) -> Result<String, EncodingError> {
         return utf8(text.to_vec());
     }
     if let Some(units) = bytes.strip_prefix(UTF16_LE_BOM) {
-        return utf16(units, u16::from_le_bytes);
+        return utf16(String::from_utf16le(units));
     }
     if let Some(units) = bytes.strip_prefix(UTF16_BE_BOM) {
-        return utf16(units, u16::from_be_bytes);
+        return utf16(String::from_utf16be(units));
     }
     // Text has no zero bytes, so a zero next to an ASCII character indicates UTF-16 without a mark.
     match bytes[..] {
-        [first, 0, ..] if first != 0 => utf16(&bytes, u16::from_le_bytes),
-        [0, second, ..] if second != 0 => utf16(&bytes, u16::from_be_bytes),
+        [first, 0, ..] if first != 0 => utf16(String::from_utf16le(&bytes)),
+        [0, second, ..] if second != 0 => utf16(String::from_utf16be(&bytes)),
         _ => utf8(bytes),
     }
 }
@@ -56,10 +57,9 @@ fn utf8(bytes: Vec<u8>) -> Result<String, EncodingError> {
     })
 }
 
-fn utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, EncodingError> {
-    let units: Vec<u16> = bytes.chunks_exact(2).map(|pair| unit([pair[0], pair[1]])).collect();
-    match String::from_utf16(&units) {
-        Ok(text) if bytes.len().is_multiple_of(2) && !text.contains('\0') => Ok(text),
+fn utf16(decoded: Result<String, FromUtf16Error>) -> Result<String, EncodingError> {
+    match decoded {
+        Ok(text) if !text.contains('\0') => Ok(text),
         _ => Err(EncodingError::InvalidUtf16),
     }
 }

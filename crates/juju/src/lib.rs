@@ -25,6 +25,9 @@ mod tools;
 mod values;
 mod version;
 
+// Stops a build for another system before this crate is compiled.
+use linux as _;
+
 pub use environment::{
     Environment, EnvironmentError, Model, Proxies, RelationContext, SecretContext,
 };

@@ -24,7 +24,7 @@ fn open(directory: &Path) -> (Log, crate::LogState, Backend) {
 fn victim() {
     let directory = std::env::var(DIRECTORY).expect("set by the test below");
     let (log, _, backend) = open(Path::new(&directory));
-    for index in 1.. {
+    for index in 1..=u64::MAX {
         let position = LogPosition::new(1, index);
         let (sender, receiver) = mpsc::channel();
         let record = LogRecord { position, kind: 0, payload: vec![1; 100].into() };

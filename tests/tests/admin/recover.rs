@@ -22,8 +22,8 @@ pub async fn running_survivors_are_compared_and_recovered(server: Server) {
         fs::remove_dir_all(lost.data_dir()).unwrap();
     }
     let (newest, plan) = eventually_within(WAIT_TIMEOUT, "a survivor may recover", async || {
-        for survivor in 0..2 {
-            let plan = admin(&server, &cluster.members[survivor], "recover").await.json;
+        for (survivor, member) in cluster.members[..2].iter().enumerate() {
+            let plan = admin(&server, member, "recover").await.json;
             if plan["verdict"] == "recover-here" {
                 return Some((survivor, plan));
             }

@@ -138,11 +138,11 @@ pub async fn members_restored_one_by_one_form_a_cluster(ours: Server) {
     }
     let text = refused(&ours, &words(&cluster, 0, &file)).await;
     assert!(text.contains("belongs to a member already"), "{text}");
-    for number in 0..2 {
-        cluster.members[number].start();
+    for member in &mut cluster.members[..2] {
+        member.start();
     }
-    for number in 0..2 {
-        serves(&mut cluster.members[number]).await;
+    for member in &mut cluster.members[..2] {
+        serves(member).await;
     }
     // A member with an empty directory must be rejected: its state could replace the restored data.
     cluster.members[2].start();

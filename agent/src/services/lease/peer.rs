@@ -89,11 +89,10 @@ pub(super) fn numbers(values: impl IntoIterator<Item = i64>) -> Bytes {
 /// # Errors
 /// `Internal` when the length is not a multiple of eight.
 pub(super) fn read_numbers(bytes: &[u8]) -> Result<impl Iterator<Item = i64> + '_, Error> {
-    let chunks = bytes.chunks_exact(8);
-    if !chunks.remainder().is_empty() {
+    let (numbers, []) = bytes.as_chunks() else {
         return Err(Error::Internal("malformed list of numbers from a member".to_owned()));
-    }
-    Ok(chunks.map(|chunk| i64::from_le_bytes(chunk.try_into().expect("eight bytes"))))
+    };
+    Ok(numbers.iter().copied().map(i64::from_le_bytes))
 }
 
 #[cfg(test)]

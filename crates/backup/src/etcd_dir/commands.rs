@@ -79,14 +79,13 @@ fn auth_op_of(request: Request) -> Option<AuthOp> {
         AuthOp::RoleDelete { name: request.role }
     } else if let Some(request) = request.role_grant_permission {
         AuthOp::RoleGrantPermission { role: request.name, permission: request.perm }
-    } else if let Some(request) = request.role_revoke_permission {
+    } else {
+        let request = request.role_revoke_permission?;
         AuthOp::RoleRevokePermission {
             role: request.role,
             key: request.key,
             range_end: request.range_end,
         }
-    } else {
-        return None;
     })
 }
 

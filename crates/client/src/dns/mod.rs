@@ -258,7 +258,7 @@ mod tests {
                 let hosts: &[_] = if name == NAME { &[("a.example.com", 0)] } else { &[] };
                 let mut response = answer(query, hosts);
                 if name.ends_with("broken.test") {
-                    response[3] |= RCODE::ServerFailure as u8;
+                    response[3] |= u16::from(RCODE::ServerFailure) as u8;
                 }
                 socket.send_to(&response, from).await.expect("sent");
             }

@@ -58,8 +58,7 @@ impl OperatorWaits {
     /// As [`Self::report`], for a message with a specific remedy.
     pub fn advise(&self, kind: &'static str, advice: Advice, message: impl Into<String>) {
         let mut message = message.into();
-        let end = (0..=MESSAGE_BYTES_MAX).rfind(|at| message.is_char_boundary(*at));
-        message.truncate(end.unwrap_or_default());
+        message.truncate(message.floor_char_boundary(MESSAGE_BYTES_MAX));
         let before =
             self.0.lock().insert(kind, OperatorWait { kind, message: message.clone(), advice });
         if before.is_none_or(|before| before.message != message) {

@@ -28,7 +28,7 @@ impl ProposalCounter {
     /// Counts one more proposal. Returns false if the count is final and the proposal must be rejected.
     pub(crate) fn take(&self) -> bool {
         let count = |count| (count & FINAL == 0).then_some(count + 1);
-        self.0.fetch_update(AcqRel, Acquire, count).is_ok()
+        self.0.try_update(AcqRel, Acquire, count).is_ok()
     }
 
     /// Makes the count final and returns it.

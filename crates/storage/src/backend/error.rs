@@ -97,7 +97,7 @@ impl BackendError {
         match error {
             rusqlite::Error::SqliteFailure(failure, _)
             | rusqlite::Error::SqlInputError { error: failure, .. }
-                if failure.extended_code == rusqlite::ffi::SQLITE_ERROR =>
+                if failure.extended_code.get() == rusqlite::ffi::SQLITE_ERROR =>
             {
                 Self::corrupt(path, error)
             }
@@ -133,7 +133,7 @@ fn is_schema_mismatch(error: &rusqlite::Error) -> bool {
 /// error to it. The cause is still in `errno`, which is also what `sqlite3_system_errno` returns.
 /// A failed fsync stays fatal whatever its cause, because the kernel may have dropped the pages.
 fn is_write_without_space(error: &rusqlite::Error, errno: &io::Error) -> bool {
-    let code = error.sqlite_error().map(|error| error.extended_code);
+    let code = error.sqlite_extended_error_code();
     matches!(code, Some(SQLITE_IOERR_WRITE | SQLITE_IOERR_TRUNCATE | SQLITE_IOERR_SHMSIZE))
         && is_full(errno)
 }

@@ -65,7 +65,7 @@ impl<'a> Transaction<'a> {
             }
             Change::RowsRemoved(revisions) => self.remove_rows(revisions).map(drop),
             Change::Compacted(revision) => {
-                schema::set_meta(self.connection, schema::META_COMPACTED, revision)
+                schema::set_meta(self.connection, schema::META_COMPACTED, *revision)
             }
             Change::Lease { id, ttl_s } => insert_lease(self.connection, id.0, *ttl_s),
             Change::LeaseRemoved(id) => self.connection.remove(Table::LEASE, &[Integer(id.0)]),
@@ -85,10 +85,10 @@ impl<'a> Transaction<'a> {
                 self.connection.remove(Table::MEMBER, &[Integer(id.0.cast_signed())])
             }
             Change::ClusterVersion(version) => {
-                schema::set_meta(self.connection, schema::META_CLUSTER_VERSION, version)
+                schema::set_meta(self.connection, schema::META_CLUSTER_VERSION, version.as_str())
             }
             Change::Downgrade(Some(target)) => {
-                schema::set_meta(self.connection, schema::META_DOWNGRADE, target)
+                schema::set_meta(self.connection, schema::META_DOWNGRADE, target.as_str())
             }
             Change::Downgrade(None) => schema::remove_meta(self.connection, schema::META_DOWNGRADE),
             Change::Auth(change) => auth::write(self.connection, change),

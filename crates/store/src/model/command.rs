@@ -405,11 +405,10 @@ fn text(body: &[u8]) -> Result<String, CommandError> {
 }
 
 fn lease_ids(body: &[u8]) -> Result<Vec<LeaseId>, CommandError> {
-    let chunks = body.chunks_exact(8);
-    if !chunks.remainder().is_empty() {
+    let (ids, []) = body.as_chunks() else {
         return Err(CommandError::Body("lease ids are not eight bytes each".to_owned()));
-    }
-    Ok(chunks.map(|id| LeaseId(i64::from_le_bytes(id.try_into().expect("eight bytes")))).collect())
+    };
+    Ok(ids.iter().map(|id| LeaseId(i64::from_le_bytes(*id))).collect())
 }
 
 #[cfg(test)]

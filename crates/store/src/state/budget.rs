@@ -72,7 +72,7 @@ impl Reservation {
         let total = self.bytes.saturating_add(bytes);
         let more = counted(total) - counted(self.bytes);
         let add = |used: usize| used.checked_add(more).filter(|used| *used <= used_max);
-        let fits = more == 0 || self.budget.used_bytes.fetch_update(Relaxed, Relaxed, add).is_ok();
+        let fits = more == 0 || self.budget.used_bytes.try_update(Relaxed, Relaxed, add).is_ok();
         if fits {
             self.bytes = total;
         }

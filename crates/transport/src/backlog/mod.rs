@@ -122,7 +122,7 @@ impl UnsentBytes {
         let backlog_max =
             if bytes <= SHORT_BYTES_MAX { overdrawn(limit) } else { limit - bytes.min(limit / 2) };
         let add = |backlog: usize| (backlog <= backlog_max).then(|| backlog + bytes);
-        Pool::of(bytes).bytes.fetch_update(SeqCst, SeqCst, add).ok()?;
+        Pool::of(bytes).bytes.try_update(SeqCst, SeqCst, add).ok()?;
         Some(Self { bytes, reader: None })
     }
 }

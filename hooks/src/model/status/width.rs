@@ -165,13 +165,11 @@ fn without_peer_count(text: &str) -> String {
 }
 
 fn start_of(text: &str, bytes_max: usize) -> &str {
-    let end = (0..=bytes_max).rfind(|at| text.is_char_boundary(*at));
-    &text[..end.unwrap_or(0)]
+    &text[..text.floor_char_boundary(bytes_max)]
 }
 
 fn end_of(text: &str, bytes_max: usize) -> &str {
-    let start = (text.len().saturating_sub(bytes_max)..).find(|at| text.is_char_boundary(*at));
-    &text[start.unwrap_or(0)..]
+    &text[text.ceil_char_boundary(text.len().saturating_sub(bytes_max))..]
 }
 
 #[cfg(test)]

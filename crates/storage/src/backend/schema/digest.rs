@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 
 use bytes::{Buf, BufMut};
-use rusqlite::types::{ToSqlOutput, ValueRef};
+use rusqlite::types::ValueRef;
 use rusqlite::{Connection, Row};
 use store::Revision;
 
@@ -235,8 +235,7 @@ pub(super) fn replace(
     value: ValueRef<'_>,
 ) -> rusqlite::Result<i32> {
     let sum = checksum::of(&[key, value]);
-    let values = (ToSqlOutput::Borrowed(key), ToSqlOutput::Borrowed(value), sum);
-    connection.prepare_cached(table.replace)?.execute(values).map(|_| sum)
+    connection.prepare_cached(table.replace)?.execute((key, value, sum)).map(|_| sum)
 }
 
 fn take_entry(bytes: &mut &[u8]) -> Option<(String, Digest)> {

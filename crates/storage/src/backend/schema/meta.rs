@@ -1,7 +1,7 @@
 //! Reads and writes the named values in the table `meta`.
 
 use rusqlite::Connection;
-use rusqlite::types::ToSqlOutput;
+use rusqlite::types::ValueRef;
 
 use super::checksum;
 use super::names::META_POSITION;
@@ -25,19 +25,44 @@ pub(crate) fn meta<T: rusqlite::types::FromSql>(
     Ok(value)
 }
 
+/// A value of `meta`. Its checksum covers the stored type, which rusqlite's `ToSql` does not reveal.
+pub(crate) trait MetaValue {
+    fn stored(&self) -> ValueRef<'_>;
+}
+
+impl MetaValue for i64 {
+    fn stored(&self) -> ValueRef<'_> {
+        ValueRef::Integer(*self)
+    }
+}
+
+impl MetaValue for bool {
+    fn stored(&self) -> ValueRef<'_> {
+        ValueRef::Integer(i64::from(*self))
+    }
+}
+
+impl MetaValue for &str {
+    fn stored(&self) -> ValueRef<'_> {
+        ValueRef::Text(self.as_bytes())
+    }
+}
+
+impl MetaValue for &[u8] {
+    fn stored(&self) -> ValueRef<'_> {
+        ValueRef::Blob(self)
+    }
+}
+
+impl<const BYTES: usize> MetaValue for [u8; BYTES] {
+    fn stored(&self) -> ValueRef<'_> {
+        ValueRef::Blob(self)
+    }
+}
+
 /// Sets one value of `meta`.
-pub(crate) fn set_meta(
-    tables: &Tables,
-    name: &str,
-    value: impl rusqlite::ToSql,
-) -> rusqlite::Result<()> {
-    let value = value.to_sql()?;
-    let value = match &value {
-        ToSqlOutput::Borrowed(value) => *value,
-        ToSqlOutput::Owned(value) => value.into(),
-        _ => unreachable!("meta holds numbers, texts and bytes"),
-    };
-    tables.put(Table::META, name.into(), value)
+pub(crate) fn set_meta(tables: &Tables, name: &str, value: impl MetaValue) -> rusqlite::Result<()> {
+    tables.put(Table::META, name.into(), value.stored())
 }
 
 /// Forgets one value of `meta`.

@@ -3,7 +3,7 @@
 use std::cell::{Cell, RefCell};
 use std::ops::{Deref, DerefMut};
 
-use rusqlite::types::{ToSqlOutput, ValueRef};
+use rusqlite::types::ValueRef;
 use rusqlite::{Connection, params_from_iter};
 
 use super::digest::{self, Baseline, Digest, Digests};
@@ -80,7 +80,7 @@ impl Tables {
         values: &[ValueRef<'_>],
     ) -> rusqlite::Result<()> {
         let selected = self.subtract(table, select, values)?;
-        if self.prepare_cached(delete)?.execute(parameters(values))? != selected {
+        if self.prepare_cached(delete)?.execute(params_from_iter(values))? != selected {
             return Err(damaged(0, &format!("table {} is inconsistent", table.name)));
         }
         Ok(())
@@ -94,7 +94,7 @@ impl Tables {
         values: &[ValueRef<'_>],
     ) -> rusqlite::Result<usize> {
         let mut statement = self.prepare_cached(select)?;
-        let (mut rows, mut count) = (statement.query(parameters(values))?, 0);
+        let (mut rows, mut count) = (statement.query(params_from_iter(values))?, 0);
         while let Some(row) = rows.next()? {
             let sum = checksum::pair(table, row, 0)?;
             if Digests::covers(table, row.get_ref(0)?) {
@@ -135,8 +135,4 @@ impl DerefMut for Tables {
 /// If a write fails. SQLite has not rolled back then, so the file must be discarded.
 pub(crate) fn commit_merged(tables: &Tables) -> rusqlite::Result<()> {
     merge::new_database(|| tables.commit())
-}
-
-fn parameters(values: &[ValueRef<'_>]) -> impl rusqlite::Params {
-    params_from_iter(values.iter().copied().map(ToSqlOutput::Borrowed))
 }

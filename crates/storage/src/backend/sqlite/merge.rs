@@ -23,6 +23,8 @@ const MERGED_BYTES_MAX: u64 = 64 << 10;
 
 /// The header of a frame in the write-ahead file (<https://www.sqlite.org/fileformat.html#wal_file_format>).
 const FRAME_HEADER_BYTES: usize = 24;
+/// SQLite's smallest page. The headers of the write-ahead file and of its frames are shorter.
+const PAGE_BYTES_MIN: usize = 512;
 /// The header's field that is not zero in the last frame of a transaction.
 const COMMIT_FIELD: std::ops::Range<usize> = 4..8;
 
@@ -46,7 +48,7 @@ enum Stage {
     BeforeFrames,
     /// Writing frames that only this connection reads.
     Frames(FirstFrame),
-    /// Writing the commit frame. SQLite then shows the transaction to readers, without another system call.
+    /// Writing the commit frame's header. SQLite then shows the transaction to readers, without another system call.
     Commit(FirstFrame),
     /// A checkpoint that a reader may limit to older transactions. Such a checkpoint ends without another system call.
     Checkpoint { newest: FirstFrame, last_read_offset: u64 },
@@ -60,8 +62,17 @@ pub(super) struct Merger {
     file: c_int,
     offset: u64,
     bytes: Vec<u8>,
+    /// Written after `bytes`.
+    held: Option<HeldPage>,
     /// The first error. Nothing is written after it, and `bytes` stay pending.
     failure: Option<Errno>,
+}
+
+/// The page of a frame. SQLite writes it before the frame's header, which precedes it in the file.
+struct HeldPage {
+    file: c_int,
+    offset: u64,
+    bytes: Vec<u8>,
 }
 
 /// Runs a commit to a database that no other connection reads.
@@ -107,14 +118,22 @@ fn merging<T>(
     stage: Stage,
     run: impl FnOnce() -> rusqlite::Result<T>,
 ) -> rusqlite::Result<(T, Stage)> {
-    MERGER.set(Some(Merger { stage, file: -1, offset: 0, bytes: Vec::new(), failure: None }));
+    MERGER.set(Some(Merger {
+        stage,
+        file: -1,
+        offset: 0,
+        bytes: Vec::new(),
+        held: None,
+        failure: None,
+    }));
     let outcome = run();
     let merger = MERGER.take().expect("merging is not nested");
     if let Some(cause) = merger.failure {
         return Err(write_error(cause));
     }
     let result = outcome?;
-    assert!(merger.bytes.is_empty(), "SQLite reports success only after its last write");
+    let is_written = merger.bytes.is_empty() && merger.held.is_none();
+    assert!(is_written, "SQLite reports success only after its last write");
     Ok((result, merger.stage))
 }
 
@@ -135,11 +154,11 @@ pub(super) fn with_merger<T>(call: impl FnOnce(&mut Merger) -> T) -> Option<T> {
 impl Stage {
     /// The stage to which the write of `data` belongs.
     fn at_write(self, offset: u64, data: &[u8]) -> Self {
-        let is_frame_header = data.len() == FRAME_HEADER_BYTES;
-        let is_commit = is_frame_header && data[COMMIT_FIELD] != [0; 4];
+        let is_commit = data.len() == FRAME_HEADER_BYTES && data[COMMIT_FIELD] != [0; 4];
         match self {
-            Self::BeforeFrames if is_commit => Self::Commit(FirstFrame { offset }),
-            Self::BeforeFrames if is_frame_header => Self::Frames(FirstFrame { offset }),
+            Self::BeforeFrames if data.len() >= PAGE_BYTES_MIN => {
+                Self::Frames(FirstFrame { offset: offset - FRAME_HEADER_BYTES as u64 })
+            }
             Self::Frames(first) if is_commit => Self::Commit(first),
             // A checkpoint writes the frame that it has just read, and copies only whole transactions.
             Self::Checkpoint { newest, last_read_offset } if last_read_offset >= newest.offset => {
@@ -161,17 +180,40 @@ impl Merger {
             return Err(cause);
         }
         self.stage = self.stage.at_write(offset, data);
-        let is_adjacent = file == self.file && offset == self.end();
-        if !is_adjacent {
-            self.flush()?;
-            (self.file, self.offset) = (file, offset);
+        // The header of the commit frame keeps SQLite's order: a kill must not leave it without its page.
+        let is_before_commit = matches!(self.stage, Stage::Frames(_));
+        let end = offset + data.len() as u64;
+        let precedes_held =
+            self.held.as_ref().is_some_and(|it| (it.file, it.offset) == (file, end));
+        if is_before_commit && data.len() >= PAGE_BYTES_MIN {
+            self.append_held()?;
+            self.held = Some(HeldPage { file, offset, bytes: data.to_vec() });
+        } else if is_before_commit && precedes_held {
+            self.append(file, offset, data)?;
+            self.append_held()?;
+        } else {
+            self.append_held()?;
+            self.append(file, offset, data)?;
         }
-        self.bytes.extend_from_slice(data);
         let is_long_enough = self.end() / MERGED_BYTES_MAX > self.offset / MERGED_BYTES_MAX;
         if is_long_enough || !self.stage.allows_delay() {
             self.flush()?;
         }
         Ok(())
+    }
+
+    fn append(&mut self, file: c_int, offset: u64, data: &[u8]) -> Result<(), Errno> {
+        let is_adjacent = file == self.file && offset == self.end();
+        if !is_adjacent {
+            self.write_appended()?;
+            (self.file, self.offset) = (file, offset);
+        }
+        self.bytes.extend_from_slice(data);
+        Ok(())
+    }
+
+    fn append_held(&mut self) -> Result<(), Errno> {
+        self.held.take().map_or(Ok(()), |page| self.append(page.file, page.offset, &page.bytes))
     }
 
     /// Writes the pending bytes if the read needs them. The read must fail if this does.
@@ -184,6 +226,8 @@ impl Merger {
         if let Stage::Checkpoint { last_read_offset, .. } = &mut self.stage {
             *last_read_offset = offset;
         }
+        // No header follows a page that replaces one of this transaction.
+        self.append_held()?;
         let overlaps = file == self.file && offset < self.end() && self.offset < offset + bytes;
         if overlaps {
             self.flush()?;
@@ -193,6 +237,11 @@ impl Merger {
 
     /// Writes the pending bytes. Fails if any write has failed.
     pub(super) fn flush(&mut self) -> Result<(), Errno> {
+        self.append_held()?;
+        self.write_appended()
+    }
+
+    fn write_appended(&mut self) -> Result<(), Errno> {
         while !self.bytes.is_empty() && self.failure.is_none() {
             match self.write_once() {
                 Ok(0) => self.failure = Some(Errno::NOSPC),

@@ -11,7 +11,7 @@ use std::sync::OnceLock;
 use thiserror::Error;
 
 /// The release of SQLite with which the wrappers were checked.
-const CHECKED_VERSION: &str = "3.54.1";
+const CHECKED_VERSION: &str = "3.55.0";
 
 /// The program was linked with another SQLite than the bundled one.
 #[derive(Clone, Copy, Debug, Error, PartialEq, Eq)]

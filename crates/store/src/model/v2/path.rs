@@ -137,7 +137,8 @@ impl Ord for Path {
         let rank = |byte: u8| (byte != b'/', byte);
         let (left, right) = (self.0.as_bytes(), other.0.as_bytes());
         // Neighbouring paths share long prefixes, which are faster to compare in chunks.
-        let pieces = left.chunks_exact(PIECE_BYTES).zip(right.chunks_exact(PIECE_BYTES));
+        let pieces =
+            left.as_chunks::<PIECE_BYTES>().0.iter().zip(right.as_chunks::<PIECE_BYTES>().0);
         let same_bytes = pieces.take_while(|(left, right)| left == right).count() * PIECE_BYTES;
         let mut rest = left[same_bytes..].iter().zip(&right[same_bytes..]);
         match rest.find(|(left, right)| left != right) {

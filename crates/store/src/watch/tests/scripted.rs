@@ -204,7 +204,7 @@ fn a_cancel_is_answered_and_an_unknown_one_is_not() {
 fn past_events_replay_identically_from_history_and_memory() {
     for limits in [Limits::default(), cold_limits()] {
         let mut scene = Scene::new(limits);
-        for key in [b'a', b'b', b'a'] {
+        for key in *b"aba" {
             scene.put(key, b"");
         }
         scene.create(WatchCreateRequest { prev_kv: true, ..from(3) });
@@ -446,7 +446,7 @@ fn synced_watchers_resume_after_a_snapshot() {
     scene.create(all_keys());
     scene.create(from(6));
     scene.put(b'a', b"");
-    for key in [b'b', b'c'] {
+    for key in *b"bc" {
         scene.model.write(&[(key, Some(vec![]))], false);
     }
     scene.hub.resync(scene.model.current);
@@ -463,7 +463,7 @@ fn synced_watchers_resume_after_a_snapshot() {
 fn a_snapshot_that_no_longer_has_the_history_cancels_the_watcher() {
     let mut scene = Scene::new(Limits::default());
     scene.create(all_keys());
-    for key in [b'b', b'c'] {
+    for key in *b"bc" {
         scene.model.write(&[(key, Some(vec![]))], false);
     }
     scene.model.compacted = 3;

@@ -1,4 +1,5 @@
 use std::cell::Cell;
+use std::os::fd::AsRawFd;
 use std::path::{Path, PathBuf};
 
 use store::{Revision, RowKind};
@@ -212,4 +213,44 @@ fn a_checkpoint_with_any_failed_write_loses_nothing() {
             assert_disk_full(attempt(Some((number, Some(Errno::NOSPC)))).0);
         }
     }
+}
+
+/// Gives a merger the writes of a transaction, each as an offset, a length and a byte to repeat. Returns the file, which
+/// had `0xff` in every byte.
+fn after_writes(writes: &[(usize, usize, u8)]) -> Vec<u8> {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, [0xff; 2048]).unwrap();
+    WRITES.set(0);
+    let _ = transaction(|| {
+        for &(offset, bytes, byte) in writes {
+            let data = vec![byte; bytes];
+            let _ = with_merger(|merger| merger.write(file.as_raw_fd(), offset as u64, &data));
+        }
+        Ok(())
+    });
+    std::fs::read(&file).unwrap()
+}
+
+/// Two frames with pages of 512 bytes, in SQLite's order.
+const FRAMES: [(usize, usize, u8); 4] = [(56, 512, 1), (32, 24, 0), (592, 512, 2), (568, 24, 0)];
+const COMMIT_FRAME: [(usize, usize, u8); 2] = [(1128, 512, 3), (1104, 24, 9)];
+
+#[test]
+fn replaced_pages_keep_the_headers_between_them() {
+    let writes = [&FRAMES[..], &[(56, 512, 4), (592, 512, 5)], &COMMIT_FRAME].concat();
+    let mut expected = vec![0xff; 2048];
+    for &(offset, bytes, byte) in &writes {
+        expected[offset..offset + bytes].fill(byte);
+    }
+    assert!(after_writes(&writes) == expected);
+}
+
+#[test]
+fn the_header_of_the_commit_frame_is_written_last() {
+    let writes = [&FRAMES[..], &COMMIT_FRAME].concat();
+    let mut expected = after_writes(&writes);
+    assert_eq!(WRITES.get(), 3);
+    expected[1104..1128].fill(0xff);
+    FAULT.set(Some((2, Some(Errno::IO))));
+    assert!(after_writes(&writes) == expected);
 }
