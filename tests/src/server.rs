@@ -1,7 +1,7 @@
 //! Finds the server binaries to test: Quorate, and every configured etcd.
 
 use std::env;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::Command;
 use std::sync::OnceLock;
 
@@ -42,7 +42,7 @@ impl Server {
     pub fn ours() -> Result<Self, String> {
         let path = match env::var_os("QUORATE_TEST_BINARY") {
             Some(path) => PathBuf::from(path),
-            None => beside_test_executable("quorate"),
+            None => in_profile_directory("quorate"),
         };
         if !path.is_file() {
             return Err(format!(
@@ -129,7 +129,7 @@ pub fn etcdctl() -> Option<PathBuf> {
 
 /// What `cargo xtask test` has installed at this path below the target directory.
 pub fn provided(path: &str) -> Option<PathBuf> {
-    beside_test_executable("..").join(path).canonicalize().ok()
+    in_profile_directory("..").join(path).canonicalize().ok()
 }
 
 fn parse_version(text: &str) -> Option<Version> {
@@ -138,11 +138,11 @@ fn parse_version(text: &str) -> Option<Version> {
     Some(Version { major: parts.next()??, minor: parts.next()??, patch: parts.next()?? })
 }
 
-/// Test executables live in `target/<profile>/deps`, binaries in `target/<profile>`.
-fn beside_test_executable(name: &str) -> PathBuf {
+/// Binaries are in `target/<profile>`, which has cargo's lock file. Test executables are somewhere below it.
+fn in_profile_directory(name: &str) -> PathBuf {
     let executable = env::current_exe().expect("a process knows its executable");
-    let profile = executable.parent().and_then(Path::parent).expect("target/<profile>/deps/<test>");
-    profile.join(name)
+    let profile = executable.ancestors().find(|it| it.join(".cargo-lock").is_file());
+    profile.expect("the test executable is below target/<profile>").join(name)
 }
 
 fn on_path(name: &str) -> Option<PathBuf> {

@@ -198,11 +198,11 @@ impl Drop for Model {
     }
 }
 
-/// Finds the executables. Cargo puts them in the test binary's directory or its parent.
+/// Finds the executables. Cargo puts them in `target/<profile>`, and a test binary somewhere below it.
 fn programs(given: Option<&Path>) -> Result<PathBuf> {
     let own = std::env::current_exe().at("own executable")?;
     let mut places: Vec<&Path> = given.into_iter().collect();
-    places.extend(own.ancestors().skip(1).take(2));
+    places.extend(own.ancestors().skip(1));
     places
         .into_iter()
         .find(|dir| ["hook-tool", "machine-init", "system-tool"].iter().all(|name| dir.join(name).exists()))
