@@ -33,6 +33,8 @@ pub fn open(bucket: &str, access: Access) -> Result<GoogleCloudStorage, OpenErro
     }
     builder
         .with_bucket_name(bucket)
+        // Objects are deleted one by one, and bulk deletion needs the JSON API besides the XML API.
+        .with_disable_bulk_delete(true)
         .with_retry(no_retries())
         .with_http_connector(Connector::new(access, None))
         .build()
