@@ -2,6 +2,9 @@
 
 use std::fmt::Write;
 
+use icu_properties::CodePointMapData;
+use icu_properties::props::{GeneralCategory, GeneralCategoryGroup};
+
 /// Wraps bytes in double quotes and escapes all unprintable characters.
 pub fn quoted(bytes: impl AsRef<[u8]>) -> String {
     let mut text = String::from("\"");
@@ -38,10 +41,10 @@ fn push_hex(text: &mut String, byte: u8) {
     write!(text, "\\x{byte:02x}").expect("writing to a string cannot fail");
 }
 
-/// Whether a character is printable. Rust exposes this only through `escape_debug`; a leading letter stops it from also
-/// escaping combining accents.
+/// Whether Go prints a character that is not ASCII: a letter, mark, number, punctuation or symbol.
 fn is_visible(letter: char) -> bool {
-    !String::from_iter(['a', letter]).escape_debug().any(|letter| letter == '\\')
+    let category = CodePointMapData::<GeneralCategory>::new().get(letter);
+    !GeneralCategoryGroup::Other.union(GeneralCategoryGroup::Separator).contains(category)
 }
 
 /// Parses the quoted string at the start of `text`, and returns it with the remaining text. Escapes apply within double
