@@ -5,7 +5,7 @@ mod get;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::args::Args;
 use super::{Job, Outcome, ToolError, failed, usage};
@@ -208,12 +208,21 @@ fn info(job: &mut Job<'_>) -> Outcome {
         }
     }
     let mut shown = json!({"revision": secret.latest(), "label": secret.label, "owner": owner, "description": description, "rotation": secret.rotate});
-    let access =
-        |(relation, _): &(u32, _)| json!({"scope": format!("relation-{relation}"), "role": "view"});
-    if !grants.is_empty() {
-        shown["access"] = grants.iter().map(access).collect();
+    let access: Vec<_> = grants.iter().filter_map(|grant| access(job, grant)).collect();
+    if !access.is_empty() {
+        shown["access"] = access.into();
     }
     args.print(&json!({id.as_str(): shown}), "yaml")
+}
+
+/// A grant as `secret-info-get` shows it. It ends with its relation.
+fn access(job: &Job<'_>, (relation, unit): &(u32, Option<String>)) -> Option<Value> {
+    let app = job.state.relations.get(relation)?.remote_app(app_of(&job.context.unit));
+    let target = match unit {
+        Some(unit) => format!("unit-{}", unit.replace('/', "-")),
+        None => format!("application-{app}"),
+    };
+    Some(json!({"target": target, "scope": format!("relation-{relation}"), "role": "view"}))
 }
 
 fn ids(job: &mut Job<'_>) -> Outcome {
