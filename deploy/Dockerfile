@@ -1,4 +1,4 @@
-# From the repository root: docker build -f deploy/Dockerfile -t quorate:0.6.0 .
+# From the repository root: docker build -f deploy/Dockerfile -t quorate:0.7.0 .
 # `cargo xtask image` makes the same image without a registry.
 FROM rust:1.100-bookworm AS build
 RUN apt-get update && apt-get install --yes --no-install-recommends busybox ca-certificates

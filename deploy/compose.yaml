@@ -1,7 +1,7 @@
 # A self-healing cluster of three members: delete one and its volume, and `up` brings it back as a voter.
 # Clients on this machine use 127.0.0.1:2379, :22379 and :32379. See docs/guide/docker.md.
 x-member: &member
-  image: ${QUORATE_IMAGE:-quorate:0.6.0}
+  image: ${QUORATE_IMAGE:-quorate:0.7.0}
   restart: unless-stopped
   stop_grace_period: 30s
   user: "65532:65532"

@@ -41,7 +41,7 @@ spec:
                     app.kubernetes.io/name: quorate
       containers:
         - name: quorate
-          image: quorate:0.6.0
+          image: quorate:0.7.0
           command: [/usr/local/bin/boot]
           # Keep serving until the Service has stopped routing new connections to this pod.
           lifecycle:

@@ -37,7 +37,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: discovery
-          image: quorate:0.6.0
+          image: quorate:0.7.0
           command: [/usr/local/bin/discovery]
           env:
             - {name: ETCD_NAME, value: discovery}

@@ -10,8 +10,8 @@ use super::{plan, tree};
 use crate::step::{cargo, must, target_dir};
 use crate::workspace::git;
 
-/// The commit of release 0.5. Move it on after each release.
-pub(crate) const NEWEST_RELEASE: &str = "70219fc796ea84033083b19c9f5a19d262c047d9";
+/// The commit of release 0.6. Move it on after each release.
+pub(crate) const NEWEST_RELEASE: &str = "97c754e4213439d0bd2fc0d4377001d3deee977c";
 /// The commit of release 0.2, whose charm has no option `auth` and no resource `snapshot`.
 pub(crate) const RELEASE_0_2: &str = "b4fc9add355b724af2e9a26e94a8f4b5caa2f9f7";
 
