@@ -60,8 +60,7 @@ usage:
 limit:
   description: |
     Set or remove the limit of one prefix, user or address. Values that you omit are kept, and -1
-    removes one value. Without parameters, list the limits with their usage. A change ends the
-    rollback to release 0.5.
+    removes one value. Without parameters, list the limits with their usage.
   params:
     prefix:
       type: string

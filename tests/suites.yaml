@@ -66,7 +66,7 @@ recover:
   paths: [tests/tests/recover, agent/src/roles/recover, crates/raft/src/bootstrap, crates/raft/src/membership]
 releases:
   quick: [ours::data_of_release_*, ours::backups_of_release_*, ours::released_*, released_*]
-  needs: [newest-release, released-charms]
+  needs: [newest-release]
   paths: [tests/tests/releases, tests/stored, agent/src/member, agent/src/routes/peer.rs, crates/raft, crates/storage, crates/store, Cargo.lock]
 scenarios:
   quick: [every_row_has_a_test_or_a_reason, history_check_detects_violations, row_13::a_wrong_disk_is_refused_untouched]
@@ -103,7 +103,7 @@ charm_cluster:
   paths: *charm
 charm_lifecycle:
   quick: [readme_juju_commands_run_as_printed]
-  needs: [newest-release, released-charms]
+  needs: [newest-release]
   paths: *charm
 charm_operator:
   quick: [actions_reject_undeclared_parameters]

@@ -215,14 +215,11 @@ mod tests {
     #[test]
     fn half_upgraded_cluster_is_healthy_and_lists_the_versions() {
         let mut status = cluster();
-        status.members[0].version = Some("0.4.0".to_owned());
-        status.members[1].version = Some("0.3 or older".to_owned());
+        status.members[0].version = Some("0.7.0".to_owned());
+        status.members[1].version = Some("0.6.0".to_owned());
         status.version_notice = Some("versions differ".to_owned());
         let results = outcome_of(&status, None).unwrap();
-        assert_eq!(
-            results["quorate-versions"],
-            "etcd-1=0.4.0, etcd-2=0.3 or older, etcd-3=unknown"
-        );
+        assert_eq!(results["quorate-versions"], "etcd-1=0.7.0, etcd-2=0.6.0, etcd-3=unknown");
         assert!(results["output"].ends_with("\nversions differ\ncluster is healthy"));
         assert_eq!(results["advice"], "");
     }

@@ -4,8 +4,6 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use hooks::Unit;
-use hooks::model::error::AgentError;
-use json_types::error_code;
 use json_types::limits::{LimitChange, LimitList, LimitRow};
 use juju::Parameters;
 
@@ -48,7 +46,7 @@ struct Change {
 /// When the parameters conflict, or the member refuses or does not respond.
 pub(crate) fn limit(unit: &Unit, parameters: &Parameters) -> Outcome {
     let agent = unit.agent();
-    let list = || agent.limits().map_err(|error| failure(unit, "list the limits", error));
+    let list = || agent.limits().map_err(|error| refused(unit, "list the limits", error));
     let output = match request(parameters)? {
         Request::List => show(&list()?),
         Request::Set(target, change) => {
@@ -56,7 +54,7 @@ pub(crate) fn limit(unit: &Unit, parameters: &Parameters) -> Outcome {
             let (values, is_report_only) = change.applied_to(target.find(&listed)?);
             let LimitChange { no_effect, .. } = agent
                 .set_limit(target.kind, &target.name, &values, is_report_only)
-                .map_err(|error| failure(unit, "set the limit", error))?;
+                .map_err(|error| refused(unit, "set the limit", error))?;
             let parts: Vec<_> = values
                 .iter()
                 .map(|(resource, limit)| format!("{} {limit}", parameter(resource)))
@@ -66,7 +64,7 @@ pub(crate) fn limit(unit: &Unit, parameters: &Parameters) -> Outcome {
         Request::Remove(target) => {
             let removal = agent
                 .remove_limit(target.kind, &target.name)
-                .map_err(|error| failure(unit, "remove the limit", error))?;
+                .map_err(|error| refused(unit, "remove the limit", error))?;
             if removal.existed {
                 "limit removed".to_owned()
             } else {
@@ -211,15 +209,6 @@ fn mode(is_report_only: bool, no_effect: &str) -> String {
         return format!("no effect: {no_effect}");
     }
     if is_report_only { "report-only" } else { "enforced" }.to_owned()
-}
-
-fn failure(unit: &Unit, what: &str, error: AgentError) -> Failure {
-    if error.code() == error_code::UNKNOWN_PATH {
-        return Failure::new(
-            "this unit's member runs an earlier release, which does not support limits: upgrade it",
-        );
-    }
-    refused(unit, what, error)
 }
 
 #[cfg(test)]

@@ -26,7 +26,7 @@ pub(crate) fn compact(unit: &Unit, parameters: &Parameters) -> Outcome {
     let is_physical = parameters.bool("physical")?.unwrap_or(false);
     let (revision, was_compacted) = match unit.agent().compact(revision, is_physical) {
         Ok(response) => (response.revision.to_string(), response.was_compacted),
-        Err(AgentError::Refused(response)) if response.is_compacted() => {
+        Err(AgentError::Refused(response)) if response.was_compacted => {
             let revision = revision.or_else(|| status(unit).ok().map(|status| status.revision));
             (json!(revision).to_string(), true)
         }

@@ -1,11 +1,10 @@
 //! `usage`: which prefixes and keys take the most space.
 
 use hooks::Unit;
-use json_types::error_code;
 use json_types::usage::{UsageReport, UsageRow};
 use juju::Parameters;
 
-use crate::outcome::{Failure, Outcome, refused, results};
+use crate::outcome::{Outcome, refused, results};
 
 /// Rows of each list, and characters of each name. Together they keep the results within Juju's size limit.
 const ROWS_MAX: usize = 20;
@@ -24,18 +23,12 @@ const REVISIONS: Column = ("revisions", |row| row.revisions);
 ///
 /// # Errors
 ///
-/// When the member does not respond, or runs a release without this call.
+/// When the member does not respond.
 pub(crate) fn usage(unit: &Unit, parameters: &Parameters) -> Outcome {
     let prefix = parameters.string("prefix")?.unwrap_or_default();
     let is_v2 = parameters.bool("v2")?.unwrap_or(false);
-    let report = match unit.agent().usage(prefix, parameters.int("depth")?, is_v2) {
-        Err(error) if error.code() == error_code::UNKNOWN_PATH => {
-            return Err(Failure::new(
-                "this unit's member runs an earlier release, which cannot report usage: upgrade it",
-            ));
-        }
-        result => result.map_err(|error| refused(unit, "report usage", error))?,
-    };
+    let report = unit.agent().usage(prefix, parameters.int("depth")?, is_v2);
+    let report = report.map_err(|error| refused(unit, "report usage", error))?;
     let prefix_columns = [LIVE_BYTES, HISTORY_BYTES, KEYS, LEASED_KEYS];
     Ok(results([
         ("output", table(&prefixes(&report), &prefix_columns, "prefix")),
@@ -86,7 +79,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn keys_in_no_prefix_get_a_row_unless_the_member_is_older() {
+    fn keys_in_no_prefix_get_a_row_if_the_member_counts_them() {
         let row = |name: &str, live_bytes| UsageRow {
             name: name.to_owned(),
             live_bytes,

@@ -3,6 +3,7 @@
 //! A front end collects [`Facts`], calls [`findings`], and words each [`Finding`] with the remedies that its user has.
 //! [`Verdict::of`] sums the findings up. [`QuotaUsage`] and [`Validity`] hold the thresholds for quotas and certificates.
 //! [`may_stop`] is the rule for everything that stops a voter, and [`VoterSet`] decides what a quorum is, also for `raft`.
+//! [`is_outdated`] tells the deployers which members they must leave alone.
 //!
 //! The crate does no I/O, reads no clock and depends only on serde, because every hook of the charm links it
 //! (docs/design/decisions/0022-one-list-of-health-findings.md).
@@ -19,6 +20,7 @@ mod stop;
 #[cfg(test)]
 mod tests;
 mod voter_set;
+mod window;
 
 pub use backup_shortage::BackupShortage;
 pub use facts::{ClusterSize, Expiry, Facts, Progress, Quorum, QuotaUsage, Validity};
@@ -29,3 +31,4 @@ pub use large_index::LargeIndex;
 pub use limit_counts::LimitCounts;
 pub use stop::{StopVerdict, VoterState, may_stop};
 pub use voter_set::{VoterSet, quorum_size};
+pub use window::{PREVIOUS_RELEASE, is_outdated};

@@ -6,7 +6,7 @@ use crate::voter_set::quorum_size;
 /// What a voter contributes to the quorum.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum VoterState {
-    /// The voter serves and reports no impairment. Earlier releases report none, so an upgrade can begin.
+    /// The voter serves and reports no impairment.
     Serving,
     /// The voter responds, with this as its worst impairment.
     Impaired(Impairment),

@@ -6,9 +6,6 @@ use std::path::PathBuf;
 use health::{Impairment, QuotaUsage, Verdict};
 use serde::{Deserialize, Serialize};
 
-/// The version that releases 0.1 to 0.3 all report.
-const UNNUMBERED: &str = "0.1.0";
-
 /// The agent's report on itself and its cluster.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -17,9 +14,9 @@ pub struct Status {
     pub name: String,
     /// The agent's Quorate version.
     pub version: String,
-    /// The etcd version that the agent is compatible with; empty if not reported.
+    /// The etcd version that the agent is compatible with.
     pub etcd_version: String,
-    /// Start time of the process in Unix seconds; 0 if not reported.
+    /// Start time of the process in Unix seconds.
     pub began_s: u64,
     /// Lifecycle state of the member.
     pub state: State,
@@ -27,9 +24,9 @@ pub struct Status {
     pub reason: String,
     /// Cluster ID as 16 hex digits; `None` before the member has joined a cluster.
     pub cluster_id: Option<String>,
-    /// The cluster's IDs before recovery from quorum loss; empty if not reported.
+    /// The cluster's IDs before recovery from quorum loss.
     pub recovered_from: Vec<String>,
-    /// The cluster's identity and ancestors; `None` before the member has joined, and from releases before 0.6.
+    /// The cluster's identity and ancestors; `None` before the member has joined.
     pub lineage: Option<lineage::Ancestry>,
     /// Member ID as 16 hex digits; `None` before the member has joined.
     pub member_id: Option<String>,
@@ -39,7 +36,7 @@ pub struct Status {
     pub is_leader: bool,
     /// True for a learner, which does not vote.
     pub is_learner: bool,
-    /// True when the member serves requests that need a quorum. Since release 0.5, false for an impaired member.
+    /// True when the member serves requests that need a quorum. False for an impaired member.
     pub is_ready: bool,
     /// The current raft term.
     pub term: u64,
@@ -57,19 +54,19 @@ pub struct Status {
     pub tombstones: Vec<TombstoneStatus>,
     /// Active alarms.
     pub alarms: Vec<Alarm>,
-    /// The health verdict; `None` if not reported.
+    /// The health verdict; `None` unless the state is [`State::Member`].
     pub health: Option<Verdict>,
     /// One line for each problem behind the verdict.
     pub advice: Vec<String>,
-    /// All findings, including warnings; empty from releases before 0.5.
+    /// All findings, including warnings.
     pub findings: Vec<ReportedFinding>,
     /// The conditions of this process that need an operator.
     pub waits: Vec<WaitStatus>,
     /// Bytes that count towards the quota.
     pub in_use_bytes: u64,
-    /// Quota in bytes, above which writes are rejected; 0 if disabled or not reported.
+    /// Quota in bytes, above which writes are rejected; 0 if disabled or not known yet.
     pub quota_bytes: u64,
-    /// While the quota is exceeded, the prefixes that take the most space; empty if not reported.
+    /// While the quota is exceeded, the prefixes that take the most space.
     pub largest_prefixes: Vec<PrefixSize>,
     /// The directories with this member's archived data.
     pub archives: Vec<PathBuf>,
@@ -77,7 +74,7 @@ pub struct Status {
     pub snapshots: Vec<SnapshotTransfer>,
     /// The certificates and CA bundles in use.
     pub certificates: Vec<CertificateStatus>,
-    /// When the agent last read its TLS files, in Unix milliseconds; `None` if not reported. Their contents at that
+    /// When the agent last read its TLS files, in Unix milliseconds; `None` without TLS. Their contents at that
     /// time are either in use or listed in `certificate_problems`.
     pub certificates_read_ms: Option<u64>,
     /// Errors in replaced TLS files. The agent keeps using the previous contents.
@@ -86,7 +83,7 @@ pub struct Status {
     pub last_backup: Option<LastBackup>,
     /// True while a migration into this cluster is in progress.
     pub is_migrating: bool,
-    /// One line while the members run different Quorate versions; `None` from releases before 0.4.
+    /// One line while the members run different Quorate versions.
     pub version_notice: Option<String>,
     /// The number of voters that the cluster should have, if one is set.
     pub desired_size: Option<usize>,
@@ -113,28 +110,24 @@ impl Status {
 
     /// The version published to clients.
     pub fn workload_version(&self) -> &str {
-        if self.etcd_version.is_empty() { &self.version } else { &self.etcd_version }
+        &self.etcd_version
     }
 
-    /// The release and its etcd compatibility level: `0.4.0 etcd 3.7`. Juju shows 15 characters.
+    /// The release and its etcd compatibility level: `0.7.0 etcd 3.7`. Juju shows 15 characters.
     pub fn shown_version(&self) -> String {
-        let version = if self.version == UNNUMBERED { "<=0.3" } else { self.version.as_str() };
+        let version = &self.version;
         let mut level = self.etcd_version.split('.');
         match (level.next().filter(|major| !major.is_empty()), level.next()) {
             (Some(major), Some(minor)) => format!("{version} etcd {major}.{minor}"),
-            _ => version.to_owned(),
+            _ => version.clone(),
         }
     }
 
-    /// Each member's Quorate version: `etcd-0=0.4.0, etcd-1=0.3 or older, etcd-2=unknown`.
+    /// Each member's Quorate version: `etcd-0=0.7.0, etcd-1=0.6.0, etcd-2=unknown`.
     pub fn member_versions(&self) -> String {
         let entry = |member: &Member| {
-            // An agent before 0.4 knows only its own version.
-            let is_own = Some(&member.id) == self.member_id.as_ref();
-            let fallback =
-                if is_own && self.version == UNNUMBERED { "0.3 or older" } else { "unknown" };
             let name = if member.name.is_empty() { &member.id } else { &member.name };
-            format!("{name}={}", member.version.as_deref().unwrap_or(fallback))
+            format!("{name}={}", member.version.as_deref().unwrap_or("unknown"))
         };
         self.members.iter().map(entry).collect::<Vec<_>>().join(", ")
     }
@@ -197,7 +190,7 @@ pub struct Member {
     pub is_alive: Option<bool>,
     /// The Quorate version, escaped by the agent; `None` when the reporting member does not know.
     pub version: Option<String>,
-    /// Why the cluster cannot rely on the member although it responds; empty from releases before 0.5.
+    /// Why the cluster cannot rely on the member although it responds.
     pub impairments: Vec<Impairment>,
 }
 
@@ -365,15 +358,11 @@ mod tests {
     }
 
     #[test]
-    fn agent_before_0_4_knows_only_its_own_version() {
-        let json = r#"{"version":"0.1.0","etcd_version":"3.7.1","member_id":"1","members":[{"id":"1","name":"a"},{"id":"2"}]}"#;
-        let mut status: Status = serde_json::from_str(json).unwrap();
-        assert_eq!(status.shown_version(), "<=0.3 etcd 3.7");
-        assert_eq!(status.member_versions(), "a=0.3 or older, 2=unknown");
-        status.version = "0.4.0".to_owned();
-        status.members[0].version = Some("0.4.0".to_owned());
-        assert_eq!(status.shown_version(), "0.4.0 etcd 3.7");
-        assert_eq!(status.member_versions(), "a=0.4.0, 2=unknown");
+    fn versions_are_shown_with_the_etcd_level_and_by_member() {
+        let json = r#"{"version":"0.7.0","etcd_version":"3.7.1","members":[{"id":"1","name":"a","version":"0.6.0"},{"id":"2"}]}"#;
+        let status: Status = serde_json::from_str(json).unwrap();
+        assert_eq!(status.shown_version(), "0.7.0 etcd 3.7");
+        assert_eq!(status.member_versions(), "a=0.6.0, 2=unknown");
     }
 
     #[test]

@@ -168,7 +168,7 @@ impl Agent<'_> {
     ///
     /// # Errors
     ///
-    /// When the request fails; code `unknown-path` for a release without this call.
+    /// When the request fails.
     pub fn auth(&self) -> Result<StoreAuth, AgentError> {
         parsed(self.ask(&["auth"], REQUEST_TIMEOUT)?)
     }

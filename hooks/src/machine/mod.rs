@@ -15,3 +15,4 @@ mod state;
 mod status;
 pub(crate) mod timer;
 pub mod unit;
+mod version;

@@ -96,7 +96,7 @@ fn is_only_impaired_voter(unit: &Unit) -> bool {
     if own.impairments.is_empty() {
         return false;
     }
-    let others = other_voters(&agent, |voter| voter.is_alive == Some(true));
+    let others = other_voters(&agent);
     others.iter().all(|(_, state)| *state == VoterState::Serving)
 }
 

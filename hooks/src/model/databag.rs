@@ -212,7 +212,7 @@ pub fn changes(bag: &BTreeMap<String, String>, entries: &Entries) -> Changes {
 /// The `status` value of an active unit while a member of the cluster is unreachable.
 pub(crate) const DEGRADED: &str = "degraded";
 
-/// The status in which a unit's last hook ended, from its databag; `None` if its charm does not publish one.
+/// The status in which a unit's last hook ended, from its databag; `None` if it has not published one yet.
 pub fn reported_status(bag: &BTreeMap<String, String>) -> Option<Status> {
     match bag.get("status")?.as_str() {
         DEGRADED => Some(Status::Active),
@@ -279,7 +279,7 @@ mod tests {
     #[test]
     fn keys_of_the_earlier_etcd_charm_are_published() {
         let agent = AgentStatus {
-            version: "3.7.1".into(),
+            etcd_version: "3.7.1".into(),
             members: vec![member("etcd-0", "10.0.0.1")],
             ..AgentStatus::default()
         };

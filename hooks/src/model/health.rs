@@ -170,7 +170,7 @@ impl UnitView {
 }
 
 /// The verdict of a member that serves or has served, and the reasons for it. The findings are derived from the member
-/// list and the alarms, so that every release can be judged.
+/// list and the alarms, so that they name units.
 pub fn judge(agent: &AgentStatus, units: Option<&UnitView>) -> (Verdict, Vec<Reason>) {
     let findings = health::findings(observed(agent));
     let voters = voters(agent).count();
@@ -210,7 +210,7 @@ pub fn judge(agent: &AgentStatus, units: Option<&UnitView>) -> (Verdict, Vec<Rea
             _ => {}
         }
     }
-    // Release 0.1 reports no verdict, and neither does a member that is starting or leaving.
+    // A member that is starting or leaving reports no verdict.
     let mut verdict = agent.health.unwrap_or_else(|| Verdict::of(&findings));
     if let Some(units) = units.filter(|units| !units.removed.is_empty() && verdict != Verdict::Down)
     {
@@ -248,15 +248,14 @@ pub fn further_findings(agent: &AgentStatus) -> Vec<String> {
     further.map(|one| in_juju_terms(&one.message, SEE_LOG)).collect()
 }
 
-/// Whether the member of `agent` may restart now. A voter whose liveness is unknown counts as serving, because a
-/// follower of release 0.1 never learns it.
+/// Whether the member of `agent` may restart now.
 pub fn may_restart(agent: &AgentStatus) -> StopVerdict<String> {
     let own = own_member(agent);
     if own.is_some_and(|own| own.is_learner) {
         return StopVerdict::Safe;
     }
     let own = VoterState::with(own.map_or(&[], |own| &own.impairments));
-    match health::may_stop(own, &other_voters(agent, |voter| voter.is_alive != Some(false))) {
+    match health::may_stop(own, &other_voters(agent)) {
         StopVerdict::LosesQuorum(unit, state) => {
             StopVerdict::LosesQuorum(unit.clone(), as_cause(agent, &unit, state))
         }
@@ -303,15 +302,16 @@ pub fn own_member(agent: &AgentStatus) -> Option<&Member> {
     agent.members.iter().find(|one| Some(&one.id) == agent.member_id.as_ref())
 }
 
-/// The voters other than the member of `agent`, by unit name.
-pub fn other_voters(
-    agent: &AgentStatus,
-    is_alive: fn(&Member) -> bool,
-) -> Vec<(String, VoterState)> {
+/// The voters other than the member of `agent`, by unit name. A voter that has not been probed yet counts as absent.
+pub fn other_voters(agent: &AgentStatus) -> Vec<(String, VoterState)> {
     let is_other_voter =
         |one: &&Member| !one.is_learner && Some(&one.id) != agent.member_id.as_ref();
     let state = |voter: &Member| {
-        if is_alive(voter) { VoterState::with(&voter.impairments) } else { VoterState::Absent }
+        if voter.is_alive == Some(true) {
+            VoterState::with(&voter.impairments)
+        } else {
+            VoterState::Absent
+        }
     };
     let voters = agent.members.iter().filter(is_other_voter);
     voters.map(|voter| (unit_text(&voter.name, &voter.id), state(voter))).collect()

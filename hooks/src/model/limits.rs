@@ -62,7 +62,7 @@ mod tests {
         assert!(limits.lock_max > LOCK_TTL, "the wait must outlast the lock of a dead holder");
     }
 
-    /// A hook of 0.5 that started before the failed unit wrote its databag may wait for the restart lock this long.
+    /// A hook that started before the failed unit wrote its databag learns of the failure only from the trial lock.
     #[test]
     fn trial_lock_outlasts_hooks_that_have_not_seen_the_failure() {
         assert!(TRIAL_TTL > LOCK_TTL + Limits::default().lock_max);

@@ -15,9 +15,7 @@ use crate::model::health::judge;
 
 /// The values of `status` and `began` for this unit's databag.
 pub fn entries(agent: Option<&AgentStatus>, status: Status) -> Entries {
-    // While `look` is set, units with the charm of 0.5 or earlier trigger hooks for this one.
-    let mut entries =
-        Entries::from([("status", status_text(status, agent).to_owned()), ("look", String::new())]);
+    let mut entries = Entries::from([("status", status_text(status, agent).to_owned())]);
     if let Some(agent) = agent.filter(|agent| is_ready(Some(agent)) && agent.began_s > 0) {
         entries.insert("began", agent.began_s.to_string());
     }

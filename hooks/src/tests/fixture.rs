@@ -103,7 +103,8 @@ pub(super) fn agent(number: u32, others: &[u32]) -> AgentStatus {
     };
     AgentStatus {
         name: format!("etcd-{number}"),
-        version: "3.7.1".to_owned(),
+        version: "0.7.0".to_owned(),
+        etcd_version: "3.7.1".to_owned(),
         state: State::Member,
         cluster_id: Some(CLUSTER.to_owned()),
         member_id: Some(format!("{number:016x}")),

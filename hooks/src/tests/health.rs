@@ -130,7 +130,7 @@ fn only_the_faulty_unit_restarts_or_leaves_while_the_quorum_has_no_spare() {
         assert_eq!(verdict(&with_impaired(0, Impairment::DiskFull)), RestartVerdict::Proceed);
         let unreachable = Reason::Unreachable(vec!["etcd/2".to_owned()]);
         assert_eq!(verdict(&down), RestartVerdict::Postpone(unreachable));
-        assert_eq!(verdict(&unknown), RestartVerdict::Proceed, "an earlier release may never know");
+        assert_eq!(verdict(&unknown), verdict(&down));
     }
     let facts = member(0, &[1, 2]);
     let verdict = shutdown_verdict(&facts, &with_impaired(2, Impairment::LogStalled));

@@ -173,7 +173,7 @@ impl Simulation {
                 &app_databag.clients.clone().unwrap_or_default(),
             );
         }
-        self.ask(number, &mut unit.store, issuer, &app_databag);
+        self.ask(number, &mut unit.store, issuer);
         let mut offers = self.provided(&unit.store);
         let databags = |store: &CredentialStore, offers: &_, has_run| -> Vec<UnitDatabag> {
             std::iter::once(UnitDatabag::own(store, offers, has_run))
@@ -223,17 +223,11 @@ impl Simulation {
         }
     }
 
-    fn ask(
-        &mut self,
-        number: u32,
-        store: &mut CredentialStore,
-        issuer: Option<Issuer>,
-        app_databag: &AppDatabag,
-    ) {
+    fn ask(&mut self, number: u32, store: &mut CredentialStore, issuer: Option<Issuer>) {
         let Some(issuer) = issuer else { return };
         let addresses =
             Addresses { peer: Some(format!("10.0.0.{number}")), ..Addresses::default() };
-        let is_mine = number == self.leader || app_databag.clients.is_none();
+        let is_mine = number == self.leader;
         let relation = is_mine.then(|| ("db:1".parse().unwrap(), "app".to_owned()));
         let relations = relation.into_iter().collect();
         let needs: BTreeMap<String, SubjectNames> =

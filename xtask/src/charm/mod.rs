@@ -23,7 +23,7 @@ use self::archive::CompressionLevel;
 pub(crate) use self::build::{
     Profile, SHIPPED, architecture, build_workspace, member, server_build, tool,
 };
-pub(crate) use self::released::{NEWEST_RELEASE, RELEASE_0_2, of_release, packed_release};
+pub(crate) use self::released::{NEWEST_RELEASE, of_release, packed_release};
 use crate::step::{root, target_dir};
 
 /// What `cargo xtask charm` takes.

@@ -1,4 +1,4 @@
-//! Builds the charms of released versions from git history, for the upgrade tests.
+//! Builds the charm of a release from git history, for the upgrade tests.
 
 use std::path::{Path, PathBuf};
 use std::{env, fs};
@@ -12,8 +12,6 @@ use crate::workspace::git;
 
 /// The commit of release 0.6. Move it on after each release.
 pub(crate) const NEWEST_RELEASE: &str = "97c754e4213439d0bd2fc0d4377001d3deee977c";
-/// The commit of release 0.2, whose charm has no option `auth` and no resource `snapshot`.
-pub(crate) const RELEASE_0_2: &str = "b4fc9add355b724af2e9a26e94a8f4b5caa2f9f7";
 
 /// The unpacked charm of the release at `commit`, with its `quorate` and `quoratectl` in `bin`. It is built once.
 pub(crate) fn of_release(commit: &str) -> Result<PathBuf> {

@@ -40,7 +40,6 @@ pub(crate) enum Need {
     Image,
     PackedCharm,
     NewestRelease,
-    ReleasedCharms,
 }
 
 /// An entry of `tests/suites.yaml`, which documents the fields.

@@ -27,8 +27,6 @@ const PACKAGE: &str = "QUORATE_TEST_PACKAGE";
 const IMAGE: &str = "QUORATE_TEST_IMAGE";
 /// The unpacked charm of the newest release.
 const EARLIER_CHARM: &str = "QUORATE_TEST_EARLIER_CHARM";
-/// The unpacked charm of release 0.2.
-const CHARM_0_2: &str = "QUORATE_TEST_CHARM_0_2";
 /// The `quorate` binary of the newest release, with `quoratectl` in the same directory.
 const EARLIER_BINARY: &str = "QUORATE_TEST_EARLIER_BINARY";
 /// Makes the charm's lifecycles use the `juju` on the PATH instead of the stand-in. Only `--juju` passes it on.
@@ -69,9 +67,6 @@ impl Prepared {
             let charm =
                 prepared.provide(EARLIER_CHARM, || charm::of_release(charm::NEWEST_RELEASE))?;
             prepared.provide(EARLIER_BINARY, || Ok(charm.join("bin/quorate")))?;
-        }
-        if plan.needs.contains(&Need::ReleasedCharms) {
-            prepared.provide(CHARM_0_2, || charm::of_release(charm::RELEASE_0_2))?;
         }
         Ok(prepared)
     }

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use json_types::error_code;
 use juju::{Status, UnitName};
 
 use super::admission::{Admission, admit_administrators};
@@ -112,10 +111,6 @@ impl Context<'_> {
     }
 
     fn turn_on(&self, state: Option<AuthState>, steps: &mut Vec<Step>) -> Option<StatusMessage> {
-        if matches!(&self.found.store, Some(Err(error)) if error.code() == error_code::UNKNOWN_PATH)
-        {
-            return blocked(AccessText::ReleaseTooOld);
-        }
         let invalid = match &self.options.root {
             RootPassword::Invalid(line) => blocked(line),
             _ => None,

@@ -290,7 +290,7 @@ pub fn shutdown_verdict(facts: &Facts, agent: &AgentStatus) -> ShutdownVerdict {
     if !counts_as_voter(facts, agent) {
         return ShutdownVerdict::MayStop;
     }
-    let others = other_voters(agent, |voter| voter.is_alive == Some(true));
+    let others = other_voters(agent);
     // The member is removed, so it counts as serving: an impairment might have passed.
     let fault = match may_stop(VoterState::Serving, &others) {
         StopVerdict::Safe | StopVerdict::OtherFault(..) => return ShutdownVerdict::MayStop,

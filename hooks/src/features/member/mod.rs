@@ -12,6 +12,7 @@ pub(crate) mod removal;
 mod removed_units;
 mod rolling_restart;
 mod rollout;
+mod window;
 
 pub(crate) use decide::decide;
 pub(crate) use execute::{execute, ready_phase};

@@ -13,7 +13,7 @@ use crate::model::error::FileError;
 use crate::model::facts::Facts;
 use crate::model::settings::Settings;
 
-/// Starts a line of the seeds file that names a removed member. Releases before 0.6 read such a line as a comment.
+/// Starts a line of the seeds file that names a removed member.
 const REMOVED: &str = "#!removed ";
 
 /// The number of removed units that are listed, newest first. A member reads at most 64 KiB of seeds.

@@ -38,6 +38,9 @@ impl Executor<'_> {
         settings: &Settings,
         wanted: &Generation,
     ) -> Result<ChangeVerdict, Error> {
+        if let Some(line) = self.outdated_release(wanted)? {
+            return Ok(ChangeVerdict::Refuse(line));
+        }
         if let Some(refused) = &self.stored.refused
             && self.is_still_refused(refused, settings, wanted)
         {

@@ -1,5 +1,6 @@
 //! Rolls back to the previous release at the operator's request.
 
+use health::PREVIOUS_RELEASE;
 use release::{Release, Releases};
 
 use super::decide::rejected_release;
@@ -38,6 +39,13 @@ pub fn roll_back_release(unit: &Unit) -> Result<RollbackOutcome, Error> {
             "the previous release {} was rolled back itself, so this unit keeps {}: to run another \
              release, set bin-source and source-sum",
             previous.id, current.id
+        )));
+    }
+    if let Some(version) = unit.outdated_version(&previous) {
+        return Ok(RollbackOutcome::Refused(format!(
+            "the previous release {} is Quorate {version}, and this charm needs {PREVIOUS_RELEASE} or \
+             later: roll back with the charm of {PREVIOUS_RELEASE}",
+            previous.id
         )));
     }
     let status = unit.agent().status()?;

@@ -31,8 +31,7 @@ pub struct AppDatabag {
     pub unneeded_since_s: BTreeMap<String, u64>,
     /// Certificates issued by the built-in CA, by CSR fingerprint.
     pub issued: BTreeMap<String, IssuedCertificate>,
-    /// The client certificate that every unit publishes on each relation, by purpose. `None` while the Juju leader runs
-    /// an older charm, in which each unit had its own.
+    /// The client certificate that every unit publishes on each relation, by purpose. `None` while TLS is off.
     pub clients: Option<BTreeMap<String, ActiveCertificate>>,
 }
 

@@ -74,15 +74,10 @@ impl Context<'_> {
     }
 
     /// The certificates that this unit needs, by purpose. The Juju leader also requests the client certificates.
-    pub(super) fn needs(
-        &self,
-        store: &CredentialStore,
-        app_databag: &AppDatabag,
-    ) -> BTreeMap<String, SubjectNames> {
+    pub(super) fn needs(&self, store: &CredentialStore) -> BTreeMap<String, SubjectNames> {
         let unit = &self.facts.unit;
         let nothing = BTreeMap::new();
-        let is_mine = self.facts.is_juju_leader || app_databag.clients.is_none();
-        let relations = if is_mine { &self.relations } else { &nothing };
+        let relations = if self.facts.is_juju_leader { &self.relations } else { &nothing };
         let mut needs =
             certificates::needs(unit.app(), &unit.member_name(), &self.facts.addresses, relations);
         if let Some(member) = needs.get_mut(MEMBER) {

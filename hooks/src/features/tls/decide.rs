@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use juju::{Hook, Level, RelationId};
+use juju::{Level, RelationId};
 
 use super::app_databag::{AppDatabag, LeaderView, is_trusted_by_all};
 use super::authority::BuiltInCa;
@@ -70,7 +70,7 @@ impl Context<'_> {
         let Decision { store, app_databag, .. } = decision;
         let clients = if self.facts.is_juju_leader { app_databag.clients.as_ref() } else { None };
         certificates::adopt_client_certificates(store, clients.unwrap_or(&BTreeMap::new()));
-        let needs = self.needs(store, app_databag);
+        let needs = self.needs(store);
         self.ask(store, &needs)?;
         decision.requests =
             provider::requests(&self.facts.unit, &decision.store.credentials, &needs);
@@ -102,8 +102,7 @@ impl Context<'_> {
         let is_trusted = |trust: &[String]| {
             self.built_in.as_ref().is_some_and(|ca| contains(trust, &ca.pair.certificate))
         };
-        // An earlier charm kept a retired CA.
-        let was_trusted = is_trusted(&app_databag.trust) || self.facts.hook == Hook::UpgradeCharm;
+        let was_trusted = is_trusted(&app_databag.trust);
         *app_databag = app_databag.next_state(&LeaderView {
             databags: &databags,
             dying: &self.dying,
@@ -224,10 +223,7 @@ impl Context<'_> {
     ) -> BTreeMap<RelationId, Entries> {
         let entries = |relation: &RelationId| {
             let purpose = relation_purpose(relation);
-            let active = match &app_databag.clients {
-                Some(clients) => clients.get(&purpose),
-                None => store.active(&purpose),
-            };
+            let active = app_databag.clients.as_ref().and_then(|clients| clients.get(&purpose));
             match active {
                 Some(active) if app_databag.phase.accepts_tls() => Entries::from([
                     ("client_ca", store.trust.concat()),

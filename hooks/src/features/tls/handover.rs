@@ -117,9 +117,7 @@ impl Context<'_> {
 
     /// False if a certificate from `authority` would cut this unit off from a dying member that it needs.
     pub(super) fn is_trusted_by_dying(&self, store: &CredentialStore, authority: &str) -> bool {
-        // An earlier charm has no built-in CA beside a provider, but its dying unit adopts new CAs.
-        let is_taking_over_with_built_in_ca = self.is_taking_over() && self.built_in.is_some();
-        let is_needed = store.active(MEMBER).is_some() || is_taking_over_with_built_in_ca;
+        let is_needed = store.active(MEMBER).is_some() || self.is_taking_over();
         !is_needed
             || self.dying.iter().all(|one| one.trusts.is_empty() || one.trusts.contains(authority))
     }

@@ -67,7 +67,7 @@ impl Context<'_> {
             has_client_ca: false,
             waiting: passing
                 .or_else(|| self.waiting(store, app_databag))
-                .or_else(|| self.unanswered(store, app_databag)),
+                .or_else(|| self.unanswered(store)),
             problem: problem
                 .or(stopping)
                 .or_else(|| {
@@ -99,11 +99,11 @@ impl Context<'_> {
 
     /// Describes a CSR to which an issuing provider has not responded, as when a person signs each CSR. The member's
     /// CSR takes precedence.
-    fn unanswered(&self, store: &CredentialStore, app_databag: &AppDatabag) -> Option<String> {
+    fn unanswered(&self, store: &CredentialStore) -> Option<String> {
         if self.provider_state != ProviderState::Issuing {
             return None;
         }
-        let answered = self.answered(store, &self.needs(store, app_databag));
+        let answered = self.answered(store, &self.needs(store));
         let is_open = |(purpose, credential): &(&String, &Credential)| {
             let Some(request) = credential.to_provider() else { return false };
             let is_in_use =

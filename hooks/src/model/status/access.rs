@@ -19,7 +19,6 @@ pub(crate) enum AccessText<'a> {
     AllKeysNotGranted {
         error: &'a str,
     },
-    ReleaseTooOld,
     InvalidSystemUsers {
         error: &'a str,
     },
@@ -86,9 +85,6 @@ impl fmt::Display for AccessText<'_> {
             Self::AllKeysNotGranted { error } => {
                 write!(f, "cannot grant all keys yet: {}; run action health", cause_in(error))
             }
-            Self::ReleaseTooOld => f.write_str(
-                "option auth needs a newer release: reset option bin-source or source-sum",
-            ),
             Self::InvalidSystemUsers { error } => write!(f, "option system-users: {error}"),
             Self::RelationNeedsAuth => {
                 f.write_str("relation etcd-client needs authentication: set option auth")

@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use health::PREVIOUS_RELEASE;
+
 use super::foreign::{cause_in, in_juju_terms};
 use crate::model::health::Reason;
 
@@ -43,6 +45,16 @@ pub(crate) enum MemberText<'a> {
     ReleaseUnusable {
         release: &'a str,
         error: &'a str,
+        remedy: &'a str,
+    },
+    /// The member of `unit` runs a release before the previous one.
+    MemberOutdated {
+        unit: &'a str,
+        version: &'a str,
+    },
+    /// The configured release is older than the previous one.
+    ReleaseOutdated {
+        version: &'a str,
         remedy: &'a str,
     },
     PortsInUse(&'a [u16]),
@@ -110,6 +122,13 @@ impl fmt::Display for MemberText<'_> {
             }
             Self::ReleaseUnusable { release, error, remedy } => {
                 write!(f, "release {release} does not work: {}; {remedy}", cause_in(error))
+            }
+            Self::MemberOutdated { unit, version } => write!(
+                f,
+                "{unit} runs Quorate {version}: upgrade through the charm and release {PREVIOUS_RELEASE} first"
+            ),
+            Self::ReleaseOutdated { version, remedy } => {
+                write!(f, "Quorate {version} is older than {PREVIOUS_RELEASE}, which this charm needs: {remedy}")
             }
             Self::PortsInUse(ports) => write!(
                 f,

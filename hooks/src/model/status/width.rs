@@ -94,7 +94,7 @@ pub(crate) fn with_unit_prefix(unit: &UnitName, message: &str) -> String {
     if text.len() <= MESSAGE_BYTES_MAX {
         return text;
     }
-    // A unit with an earlier charm leaves no space for the prefix.
+    // Not every caller has fitted the message to leave space for the prefix.
     shortest_prefix(unit) + &StatusWidth::of_unit(unit, Status::Blocked).fit(message)
 }
 

@@ -133,6 +133,7 @@ fn member(names: &Names) -> Texts {
                 OptionRejected { option: "auto-compaction-retention", value: &names.value, reason: expected },
                 ExtraArgsRejected { reason: &format!("invalid value {:?} for flag --max-wals: {expected}", names.value) },
                 ReleaseRejectsSettings { release, reason, remedy }, ReleaseUnusable { release, error, remedy },
+                MemberOutdated { unit, version: "0.5.0" }, ReleaseOutdated { version: "0.5.0", remedy },
                 PortsInUse(ports), PortOpenedByOtherUnit(23790), RolledBackForPorts(ports), OptionsRolledBack,
                 ReleaseRolledBack { release, remedy }, TrialInconclusive, OptionsFailedOn { unit },
                 ReleaseFailedOn { release, unit, remedy }, CannotLeave { serving: 1, voters: 3, fault: None },
@@ -221,7 +222,7 @@ fn access(names: &Names) -> Texts {
             Active: RequestWithoutCertificate { app }, V2GuestAccess, UserAddedByHand { name }, SharedCa { app };
             Waiting: Changing(AuthChange::Enabling), AwaitingMembers(AuthChange::Disabling, &members),
                 DisablingAwaitsQuorum, UpdateAwaitsQuorum, AllKeysNotGranted { error }, AwaitingClientCertificate { app };
-            Blocked: UpdateFailed { error }, ReleaseTooOld, RelationNeedsAuth, NameTaken { app, owner: app, name },
+            Blocked: UpdateFailed { error }, RelationNeedsAuth, NameTaken { app, owner: app, name },
                 ClientNeedsTls { app };
         } except InvalidSystemUsers, RequestRefused),
         wrapped(passwords, |error| AccessText::InvalidSystemUsers { error }.to_string()),

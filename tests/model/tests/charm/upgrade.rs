@@ -154,7 +154,7 @@ pub fn upgrade_release_that_is_never_ready_is_rolled_back() {
     let etcd = Etcd::healthy(25, 1);
     etcd.store().put("key", "value");
     let carried = current(&etcd, "etcd/0");
-    let archive = archive::of_script("[ \"$1\" = check ] && exit 0\nexec sleep 600");
+    let archive = archive::of_script("case $1 in check | --version) exit 0; esac\nexec sleep 600");
     never_ready(&etcd, &archive, &carried);
     assert_eq!(etcd.store().get("key").as_deref(), Some("value"));
 }

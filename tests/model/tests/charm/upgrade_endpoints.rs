@@ -1,4 +1,5 @@
-//! The guide's refresh on Juju 4.0, from the charms that lack some of today's endpoints.
+//! The guide's refresh on Juju 4.0, of an application that lacks some of today's endpoints. Juju 4.0 never adds
+//! one, so the application has those of the release that first deployed it.
 
 use std::fs;
 use std::path::Path;

@@ -54,7 +54,6 @@ impl<'a> ClientPort<'a> {
     pub(super) fn decide(&self, store: CredentialStore) -> Result<Decision, Error> {
         let context = &self.context;
         let mut app_databag = AppDatabag::read(&context.peer.app);
-        app_databag.clients.get_or_insert_default();
         let is_issuing = context.provider_state == ProviderState::Issuing;
         if context.facts.is_juju_leader && is_issuing && app_databag.trust.is_empty() {
             app_databag.trust.clone_from(&self.members.trust);

@@ -34,7 +34,7 @@ impl World {
         match (words, member.identity) {
             (["status"], _) => success(&self.conditions.amend(member, self.status(member))),
             (["leave"], _) if member.state == State::Left => success(&json!({ "state": "left" })),
-            // Like a member of release 0.1.
+            // These calls are not simulated.
             (["limit" | "recover" | "usage", ..], _) => refusal("unknown-path"),
             (_, Some(identity)) if member.state == State::Member => {
                 self.serve(&name.clone(), identity, words)
@@ -150,7 +150,7 @@ impl World {
             .map(|(id, (name, reason))| json!({ "id": hex(*id), "name": name, "reason": reason }))
             .collect();
         json!({
-            "name": member.variable("ETCD_NAME"), "version": "0.4.0", "etcd_version": "3.7.1",
+            "name": member.variable("ETCD_NAME"), "version": env!("CARGO_PKG_VERSION"), "etcd_version": "3.7.1",
             "began_s": (self.epoch + member.began).as_secs(),
             "state": format!("{:?}", member.state).to_lowercase(),
             "cluster_id": member.identity.map(|(cluster, _)| hex(cluster)), "member_id": own.map(hex),

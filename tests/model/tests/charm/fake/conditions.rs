@@ -13,6 +13,8 @@ pub struct Conditions {
     pub cut_off: BTreeSet<String>,
     /// The data disk of these members is full.
     pub full_disks: BTreeSet<String>,
+    /// These members report the version 0.5.0.
+    pub outdated: BTreeSet<String>,
 }
 
 impl Conditions {
@@ -20,7 +22,7 @@ impl Conditions {
         self.cut_off.contains(member.variable("ETCD_NAME"))
     }
 
-    /// Adds the reason and the impairments to the `status` of `member`.
+    /// Adds the reason, the impairments and outdated versions to the `status` of `member`.
     pub(super) fn amend(&self, member: &Member, mut status: Value) -> Value {
         if member.state == State::Joining && member.seeds.is_empty() {
             status["reason"] =
@@ -32,10 +34,16 @@ impl Conditions {
             );
         }
         for entry in status["members"].as_array_mut().into_iter().flatten() {
+            if entry["name"].as_str().is_some_and(|name| self.outdated.contains(name)) {
+                entry["version"] = json!("0.5.0");
+            }
             if entry["name"].as_str().is_some_and(|name| self.full_disks.contains(name)) {
                 // The raft log waits for disk space, which also counts as a stall.
                 entry["impairments"] = json!(["log_stalled", "disk_full", "lagging"]);
             }
+        }
+        if self.outdated.contains(member.variable("ETCD_NAME")) {
+            status["version"] = json!("0.5.0");
         }
         if !self.full_disks.is_empty() && status["health"] == "healthy" {
             status["health"] = json!("degraded");

@@ -39,6 +39,7 @@ const TICK: Duration = Duration::from_millis(400);
 /// The content of a `quorate` executable decides how its member behaves. Any other content is a working release.
 pub const CRASHING: &str = "crashes at its start";
 pub const NEVER_READY: &str = "never becomes ready";
+pub const OUTDATED: &str = "is release 0.5";
 
 /// The fakes of one model.
 #[derive(Debug)]
@@ -273,6 +274,12 @@ impl World {
         Some(match (name, words.as_slice()) {
             ("quorate", ["admin", "--socket", socket, "--timeout-s", _, words @ ..]) => {
                 self.admin(Path::new(socket), words)
+            }
+            ("quorate", ["--version"]) => {
+                let is_outdated = fs::read_to_string(&call.program).ok()? == OUTDATED;
+                let version = if is_outdated { "0.5.0" } else { env!("CARGO_PKG_VERSION") };
+                let stdout = format!("etcd Version: 3.7.1\nquorate Version: {version}\n");
+                Answer { stdout, ..Answer::default() }
             }
             ("quorate", ["check", flags @ ..]) => {
                 match flags.iter().find(|flag| flag.starts_with("--no-such")) {

@@ -31,16 +31,14 @@ fn is_real() -> bool {
     env::var_os("QUORATE_TEST_JUJU").is_some_and(|value| value == "1")
 }
 
-/// Each refresh's name, the stand-in's version, and the variable that names the earlier charm. Juju 4.0 refuses
-/// the refresh from 0.2, which lacks endpoints.
+/// Each refresh's name, the stand-in's version, and the variable that names the earlier charm.
 pub fn refreshes() -> &'static [(&'static str, Version, &'static str)] {
     if is_real() {
         return &[("the_newest_release", Version::V3_6, "QUORATE_TEST_EARLIER_PACKED_CHARM")];
     }
     &[
-        ("release_0_2_juju_3", Version::V3_6, "QUORATE_TEST_CHARM_0_2"),
-        ("release_0_5_juju_3", Version::V3_6, "QUORATE_TEST_EARLIER_CHARM"),
-        ("release_0_5_juju_4", Version::V4_0, "QUORATE_TEST_EARLIER_CHARM"),
+        ("the_newest_release_juju_3", Version::V3_6, "QUORATE_TEST_EARLIER_CHARM"),
+        ("the_newest_release_juju_4", Version::V4_0, "QUORATE_TEST_EARLIER_CHARM"),
     ]
 }
 

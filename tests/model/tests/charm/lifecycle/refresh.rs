@@ -1,4 +1,4 @@
-//! `juju refresh` from the charm of an earlier release.
+//! `juju refresh` from the charm of the previous release.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -31,12 +31,7 @@ pub fn under_writes(version: Version, earlier: &Path) {
     let earlier_databags = juju.published("db", "db");
     let relation = earlier_databags["etcd/0"].clone();
     let writes = SteadyWrites::following(move || relation.clone());
-    let guide = PrintedCommands::of("docs/guide/upgrade.md").under("With Juju");
-    let (check, refresh) = guide.split_at(guide.find("touch ").unwrap());
-    if let Err(error) = juju.try_run(check) {
-        assert!(error.contains("not defined"), "only charms before 0.3 lack the action: {error}");
-    }
-    juju.run(refresh);
+    juju.run(&PrintedCommands::of("docs/guide/upgrade.md").under("With Juju"));
     juju.settle("all members run the new release", || refreshed_members(&juju) == 3);
     juju.cloud.hasten_update_status();
     juju.becomes_healthy();
@@ -60,13 +55,10 @@ pub fn under_writes(version: Version, earlier: &Path) {
 /// Returns the client of the relation `db`.
 fn deploy_secured(juju: &Workstation, charm: &Path) -> Etcdctl {
     juju.fetch(charm, "earlier.charm");
-    let deploy = "juju deploy ./earlier.charm etcd -n 3 --config tls=true --config client-cert-auth=true \
-                  --config extra-args=--bcrypt-cost=4";
-    let with_auth = juju.try_run(&format!("{deploy} --config auth=true"));
-    if let Err(error) = &with_auth {
-        assert!(error.contains("unknown option \"auth\""), "{error}");
-        juju.run(deploy);
-    }
+    juju.run(
+        "juju deploy ./earlier.charm etcd -n 3 --config tls=true --config client-cert-auth=true \
+         --config extra-args=--bcrypt-cost=4 --config auth=true",
+    );
     for (name, interface) in CLIENTS {
         juju.deploy_client(name, interface);
         juju.run(&format!("juju integrate {name}:etcd etcd:{name}"));
@@ -78,19 +70,7 @@ fn deploy_secured(juju: &Workstation, charm: &Path) -> Etcdctl {
         })
     });
     juju.becomes_healthy();
-    let client = Etcdctl::of_databag(&juju.published("db", "db")["etcd/0"]);
-    if with_auth.is_err() {
-        for command in [
-            "user add root:secret",
-            "user add db:secret",
-            "user grant-role root root",
-            "user grant-role db root",
-            "auth enable",
-        ] {
-            client.run(&Vec::from_iter(command.split(' '))).unwrap();
-        }
-    }
-    client
+    Etcdctl::of_databag(&juju.published("db", "db")["etcd/0"])
 }
 
 /// Everything that clients and members depend on, by name.
@@ -114,23 +94,9 @@ fn behaviour(juju: &Workstation) -> BTreeMap<String, String> {
     found
 }
 
-/// Allows for the corrections after release 0.1. That release reports no quota, gives proxies the peer URLs, which
-/// reject them under TLS, and publishes another client certificate on each unit.
 fn assert_unchanged(before: &BTreeMap<String, String>, after: &BTreeMap<String, String>) {
-    let is_from_0_1 = before["etcd/0 quota_bytes"] == "null";
     for key in before.keys().chain(after.keys()) {
-        let (_unit, name) = key.split_once(' ').unwrap();
-        let is_credential = name.ends_with(" client_cert") || name.ends_with(" client_key");
-        if is_from_0_1 && name == "quota_bytes" {
-            continue;
-        }
-        if is_from_0_1 && name == "proxy cluster" {
-            assert_eq!(before[key].replace(":2380", ":2379"), after[key], "{key}");
-        } else if is_from_0_1 && is_credential {
-            assert_eq!(after[key], after[&format!("etcd/0 {name}")], "{key}");
-        } else {
-            assert_eq!(before.get(key), after.get(key), "{key} has changed");
-        }
+        assert_eq!(before.get(key), after.get(key), "{key} has changed");
     }
 }
 

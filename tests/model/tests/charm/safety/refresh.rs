@@ -1,4 +1,4 @@
-//! Whether Juju accepts a refresh from the descriptors of each released charm.
+//! Whether Juju accepts a refresh from the descriptors of the previous release.
 
 use std::fs;
 use std::path::Path;
@@ -7,9 +7,6 @@ use model::{Model, Options, Version};
 use serde_json::Value;
 
 use crate::common::APP;
-
-/// The releases that lack endpoints of this charm. Juju 4.0 must accept the refresh from every later one.
-const WITH_FEWER_ENDPOINTS: [&str; 4] = ["0.1", "0.2", "0.3", "0.4"];
 
 /// Relations at each endpoint that has no limit.
 const RELATIONS: u64 = 10;
@@ -32,54 +29,40 @@ fn refresh_as_documented(model: &Model, charm: &Path, dir: &Path) -> model::Resu
     )
 }
 
-/// Juju accepts the manual's command for an application of each released charm that uses every endpoint, storage and
+/// Juju accepts the manual's command for an application of the previous release that uses every endpoint, storage and
 /// option. No hook runs.
-pub fn documented_refresh_is_accepted_from_every_release(juju: Version) {
+pub fn documented_refresh_is_accepted_from_the_previous_release(juju: Version) {
     let workspace = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
-    let releases: Vec<_> = fs::read_dir(workspace.join("tests/stored"))
-        .unwrap()
-        .map(|one| one.unwrap().path())
-        .filter(|one| one.is_dir())
-        .collect();
-    assert!(releases.len() >= 5, "{releases:?}");
-    for released in releases {
-        if juju.major >= 4 && WITH_FEWER_ENDPOINTS.iter().any(|name| released.ends_with(name)) {
-            continue;
-        }
-        let yaml = |name: &str| {
-            serde_yaml::from_str::<Value>(&fs::read_to_string(released.join(name)).unwrap())
-                .unwrap()
-        };
-        let (metadata, config) = (yaml("metadata.yaml"), yaml("config.yaml"));
-        let names = |map: &Value| {
-            map.as_object().into_iter().flatten().map(|(name, _)| name.clone()).collect::<Vec<_>>()
-        };
-        let (model, storage) = (
-            Model::new(Options { juju, ..Options::default() }).unwrap(),
-            names(&metadata["storage"]),
-        );
-        model
-            .deploy(&released, APP, 1, &[], &storage.iter().map(String::as_str).collect::<Vec<_>>())
-            .unwrap();
-        for name in names(&config["options"]) {
-            let value = if config["options"][&name]["type"] == "boolean" { "true" } else { "1" };
-            model.set_config(APP, &[(&name, value)]).unwrap();
-        }
-        for (role, endpoint) in ["provides", "requires"]
-            .into_iter()
-            .flat_map(|role| names(&metadata[role]).into_iter().map(move |name| (role, name)))
-        {
-            for number in 0..metadata[role][&endpoint]["limit"].as_u64().unwrap_or(RELATIONS) {
-                model.deploy_consumer(&format!("{endpoint}-{number}"), 1).unwrap();
-                model
-                    .relate(&format!("{endpoint}-{number}:etcd"), &format!("{APP}:{endpoint}"))
-                    .unwrap();
-            }
-        }
-        let refreshed =
-            refresh_as_documented(&model, &workspace, tempfile::tempdir().unwrap().path());
-        refreshed.unwrap_or_else(|error| {
-            panic!("Juju refuses the refresh from {}: {error}", released.display())
-        });
+    let released = workspace.join("tests/stored/0.6");
+    let yaml = |name: &str| {
+        serde_yaml::from_str::<Value>(&fs::read_to_string(released.join(name)).unwrap()).unwrap()
+    };
+    let (metadata, config) = (yaml("metadata.yaml"), yaml("config.yaml"));
+    let names = |map: &Value| {
+        map.as_object().into_iter().flatten().map(|(name, _)| name.clone()).collect::<Vec<_>>()
+    };
+    let (model, storage) =
+        (Model::new(Options { juju, ..Options::default() }).unwrap(), names(&metadata["storage"]));
+    model
+        .deploy(&released, APP, 1, &[], &storage.iter().map(String::as_str).collect::<Vec<_>>())
+        .unwrap();
+    for name in names(&config["options"]) {
+        let value = if config["options"][&name]["type"] == "boolean" { "true" } else { "1" };
+        model.set_config(APP, &[(&name, value)]).unwrap();
     }
+    for (role, endpoint) in ["provides", "requires"]
+        .into_iter()
+        .flat_map(|role| names(&metadata[role]).into_iter().map(move |name| (role, name)))
+    {
+        for number in 0..metadata[role][&endpoint]["limit"].as_u64().unwrap_or(RELATIONS) {
+            model.deploy_consumer(&format!("{endpoint}-{number}"), 1).unwrap();
+            model
+                .relate(&format!("{endpoint}-{number}:etcd"), &format!("{APP}:{endpoint}"))
+                .unwrap();
+        }
+    }
+    let refreshed = refresh_as_documented(&model, &workspace, tempfile::tempdir().unwrap().path());
+    refreshed.unwrap_or_else(|error| {
+        panic!("Juju refuses the refresh from {}: {error}", released.display())
+    });
 }

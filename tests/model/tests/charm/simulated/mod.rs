@@ -45,7 +45,7 @@ pub fn add(suite: &mut Suite<'_>) {
     );
     cases!(
         suite.scenario(),
-        refresh::documented_refresh_is_accepted_from_every_release,
+        refresh::documented_refresh_is_accepted_from_the_previous_release,
         faults::dead_unit_and_leader_are_removed,
         scenarios::member_that_the_quorum_needs_keeps_serving,
         scenarios::bad_option_does_not_hide_an_outage,

@@ -8,7 +8,7 @@ use serde_json::json;
 
 use super::{UNIT, healthy};
 use crate::common::{APP, Etcd, Suite};
-use crate::fake::{CRASHING, NEVER_READY, failure};
+use crate::fake::{CRASHING, NEVER_READY, OUTDATED, failure};
 
 const HEALTHY: &str = "active: Healthy with 1 known peer";
 const WORKING: &str = "works";
@@ -20,6 +20,10 @@ pub fn add(suite: &mut Suite<'_>) {
         suite.simulated(),
         release_that_fails_is_rolled_back_and_not_tried_again,
         release_that_a_failed_hook_left_half_installed_is_rolled_back,
+        outdated_release_is_never_started,
+        no_member_is_upgraded_beside_an_outdated_member,
+        outdated_member_that_is_down_starts_with_its_own_release,
+        rollback_to_an_outdated_release_is_refused,
         source_that_fails_blocks_and_is_retried_later,
         release_of_etcd_is_named_with_what_to_reset,
         attached_release_runs_only_with_its_checksum_and_is_rarely_fetched,
@@ -92,6 +96,54 @@ fn release_that_a_failed_hook_left_half_installed_is_rolled_back() {
     etcd.model.drain().unwrap();
     etcd.assert_shows(UNIT, "was rolled back");
     etcd.store().put("key", "value");
+}
+
+fn outdated_release_is_never_started() {
+    let etcd = healthy(1);
+    choose(&etcd, OUTDATED);
+    etcd.assert_shows(UNIT, "blocked: Quorate 0.5.0 is older than 0.6");
+    assert_eq!((etcd.calls("systemctl stop"), etcd.calls("systemctl start")), (0, 0));
+    choose_bundled(&etcd);
+    etcd.assert_shows(UNIT, HEALTHY);
+}
+
+fn no_member_is_upgraded_beside_an_outdated_member() {
+    let etcd = healthy(3);
+    etcd.world().conditions.outdated.insert("etcd-1".to_owned());
+    choose(&etcd, WORKING);
+    for unit in ["etcd/0", "etcd/1", "etcd/2"] {
+        etcd.assert_shows(unit, "runs Quorate 0.5.0: upgrade through the charm and release 0.6");
+    }
+    assert_eq!((etcd.calls("systemctl stop"), etcd.calls("systemctl start")), (0, 0));
+}
+
+fn outdated_member_that_is_down_starts_with_its_own_release() {
+    let etcd = healthy(1);
+    let before = running(&etcd);
+    make_outdated(&etcd, "current");
+    etcd.answer("quorate admin", Some(failure(3, "no process listens on the socket")));
+    choose(&etcd, WORKING);
+    etcd.assert_shows(UNIT, "runs Quorate 0.5.0: upgrade through");
+    assert_eq!(running(&etcd), before);
+}
+
+fn rollback_to_an_outdated_release_is_refused() {
+    let etcd = healthy(1);
+    choose(&etcd, WORKING);
+    make_outdated(&etcd, "previous");
+    let starts = etcd.calls("systemctl start");
+    let refusal = etcd.model.run_action(UNIT, "rollback-release", &json!({})).unwrap().message;
+    assert!(refusal.contains("is Quorate 0.5.0, and this charm needs 0.6"), "{refusal}");
+    assert_eq!((running(&etcd).as_str(), etcd.calls("systemctl start")), (OFFERED, starts));
+}
+
+/// Replaces the program of the unpacked release behind `link`.
+fn make_outdated(etcd: &Etcd, link: &str) {
+    let program = etcd.path(&format!("opt/quorate/etcd-0/{link}/quorate"));
+    let permissions = fs::metadata(&program).unwrap().permissions();
+    fs::remove_file(&program).unwrap();
+    fs::write(&program, OUTDATED).unwrap();
+    fs::set_permissions(&program, permissions).unwrap();
 }
 
 fn source_that_fails_blocks_and_is_retried_later() {
