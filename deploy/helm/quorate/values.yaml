@@ -40,7 +40,8 @@ shortSelector: false
 initialClusterToken: ""
 # With "existing", members without data never bootstrap: they wait for a restore.
 initialClusterState: ""
-# periodic or revision, and the history to keep. Without a retention, history is never compacted.
+# periodic or revision, and the history to keep. From 75% of the quota, the oldest history is compacted, also within
+# the retention or without one. A retention of 0 keeps all history.
 autoCompactionMode: ""
 autoCompactionRetention: ""
 logLevel: info
