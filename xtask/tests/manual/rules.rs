@@ -63,8 +63,7 @@ fn juju_debug_log_is_replayed() {
 fn only_the_table_of_versions_and_the_benchmark_name_commits() {
     for (name, text) in pages() {
         for paragraph in prose(&text).split("\n\n") {
-            let is_table =
-                name == "docs/guide/upgrade.md" && paragraph.starts_with("| Release | Commit |");
+            let is_table = name == "CHANGELOG.md" && paragraph.starts_with("| Release | Commit |");
             let is_benchmark = name == "docs/design/performance.md"
                 && paragraph.starts_with("- Quorate at commit");
             let lines = paragraph.lines().filter(|line| !line.starts_with("    "));
