@@ -5,6 +5,7 @@ use std::net::IpAddr;
 
 use hooks::Unit;
 use json_types::limits::{LimitChange, LimitList, LimitRow};
+use json_types::printable::unescape;
 use juju::Parameters;
 
 use crate::outcome::{Failure, Outcome, refused, results};
@@ -144,24 +145,6 @@ impl Change {
         });
         (values.collect(), self.report_only.unwrap_or(current.is_some_and(|row| row.report_only)))
     }
-}
-
-/// The bytes of a name in the admin API, where `\xNN` stands for one byte.
-fn unescape(name: &str) -> Vec<u8> {
-    let mut pieces = name.split("\\x");
-    let mut bytes = pieces.next().unwrap_or_default().as_bytes().to_vec();
-    for piece in pieces {
-        if let Some((digits, rest)) = piece.split_at_checked(2)
-            && !digits.starts_with('+')
-            && let Ok(byte) = u8::from_str_radix(digits, 16)
-        {
-            bytes.push(byte);
-            bytes.extend(rest.bytes());
-        } else {
-            bytes.extend("\\x".bytes().chain(piece.bytes()));
-        }
-    }
-    bytes
 }
 
 fn show(list: &LimitList) -> String {

@@ -118,7 +118,7 @@ pub(crate) fn protobuf_as_text(bytes: &[u8]) -> String {
     // The header is the first field: tag, length below 128, body.
     let body = usize::from(bytes.get(1).copied().unwrap_or_default()) + 2;
     let rest = bytes.get(body..).unwrap_or_default();
-    let hex: String = rest.iter().map(|byte| format!("{byte:02x}")).collect();
+    let hex = base16ct::lower::encode_string(rest);
     format!("header revision {}, then {hex}\n", header.revision)
 }
 

@@ -584,9 +584,7 @@ async fn status_lists_every_loaded_ca_of_each_port() {
 }
 
 fn fingerprint(ca: &tls::make::Authority) -> String {
-    use base64::prelude::{BASE64_STANDARD, Engine};
-    let body: String = ca.cert_pem().lines().filter(|line| !line.starts_with('-')).collect();
-    let der = BASE64_STANDARD.decode(body).expect("PEM");
+    let der = tls::pem::parse(ca.cert_pem()).expect("PEM").remove(0).der;
     let digest = aws_lc_rs::digest::digest(&aws_lc_rs::digest::SHA256, &der);
-    digest.as_ref().iter().map(|byte| format!("{byte:02x}")).collect()
+    base16ct::lower::encode_string(digest.as_ref())
 }

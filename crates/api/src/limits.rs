@@ -15,6 +15,8 @@
 use std::fmt;
 use std::net::IpAddr;
 
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, percent_encode};
+
 /// Maximum number of targets with a limit.
 pub const LIMITS_MAX: usize = 10_000;
 
@@ -37,7 +39,9 @@ pub const REFUSAL_PREFIX: &str = "etcdserver: limit exceeded: ";
 pub const NEAR_PERCENT: u64 = 80;
 
 const REPORT_ONLY: &str = "report-only";
-const UNESCAPED_PUNCTUATION: &[u8] = b"/-_.:@";
+/// The bytes of a target that are written as `%XX`.
+const ESCAPED: &AsciiSet =
+    &NON_ALPHANUMERIC.remove(b'/').remove(b'-').remove(b'_').remove(b'.').remove(b':').remove(b'@');
 
 /// The keys or the caller that a limit applies to.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -298,26 +302,13 @@ impl fmt::Display for LimitError {
 impl std::error::Error for LimitError {}
 
 fn escape(bytes: &[u8]) -> String {
-    let mut text = String::with_capacity(bytes.len());
-    for byte in bytes {
-        if byte.is_ascii_alphanumeric() || UNESCAPED_PUNCTUATION.contains(byte) {
-            text.push(char::from(*byte));
-        } else {
-            text.push_str(&format!("%{byte:02X}"));
-        }
-    }
-    text
+    percent_encode(bytes, ESCAPED).to_string()
 }
 
+/// `None` for text that [`escape`] does not write, such as an incomplete escape.
 fn unescape(text: &str) -> Option<Vec<u8>> {
-    let mut pieces = text.split('%');
-    let mut bytes = pieces.next()?.as_bytes().to_vec();
-    for piece in pieces {
-        let (digits, rest) = piece.split_at_checked(2)?;
-        bytes.push(u8::from_str_radix(digits, 16).ok()?);
-        bytes.extend_from_slice(rest.as_bytes());
-    }
-    Some(bytes)
+    let bytes: Vec<u8> = percent_decode_str(text).collect();
+    (escape(&bytes) == text).then_some(bytes)
 }
 
 #[cfg(test)]
@@ -354,6 +345,12 @@ mod tests {
             assert_eq!(limit.role_name(7), name);
             assert_eq!(Limit::from_role_name(name), Ok((limit, 7)));
         }
+    }
+
+    #[test]
+    fn stored_targets_keep_their_escapes() {
+        assert_eq!(escape(b"aZ9/-_.:@ ~+=,%\xff"), "aZ9/-_.:@%20%7E%2B%3D%2C%25%FF");
+        assert_eq!(Limit::from_text("keys=1/prefix=a%4"), None);
     }
 
     #[test]

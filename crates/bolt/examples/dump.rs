@@ -5,6 +5,7 @@ use std::env;
 use std::io::{self, BufWriter, Write};
 use std::process::ExitCode;
 
+use base16ct::HexDisplay;
 use bolt::{ReadError, Reader};
 
 fn main() -> ExitCode {
@@ -31,12 +32,8 @@ fn dump(reader: &Reader) -> io::Result<()> {
         let bucket = reader.bucket(&name).map_err(other)?;
         for pair in bucket.into_iter().flatten() {
             let (key, value) = pair.map_err(other)?;
-            writeln!(out, "  {} {}", hex(&key), hex(&value))?;
+            writeln!(out, "  {:x} {:x}", HexDisplay(&key), HexDisplay(&value))?;
         }
     }
     out.flush()
-}
-
-fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }

@@ -43,7 +43,7 @@ pub fn read_file(path: impl AsRef<Path>, bytes_max: u64) -> io::Result<Vec<u8>> 
     read(file, bytes_max)
 }
 
-/// As [`read_file`], for UTF-8 text.
+/// As [`read_file`], for UTF-8 text that a program wrote. [`text::read`] is for files that people write.
 ///
 /// # Errors
 /// Also when the file is not UTF-8.

@@ -1,103 +1,77 @@
-//! Text files that people write, as their editors save them: UTF-8, with a byte-order mark or
-//! without, or UTF-16.
+//! Text that people write: UTF-8, or UTF-16 if a byte-order mark says so.
 
+use std::borrow::Cow;
 use std::io;
 use std::path::Path;
-use std::string::FromUtf16Error;
 
-const UTF8_BOM: &[u8] = &[0xef, 0xbb, 0xbf];
-const UTF16_LE_BOM: &[u8] = &[0xff, 0xfe];
-const UTF16_BE_BOM: &[u8] = &[0xfe, 0xff];
+use encoding_rs::UTF_8;
 
-/// Why a file's bytes are not text.
-#[derive(Debug, PartialEq, Eq, thiserror::Error)]
-enum EncodingError {
-    #[error("line {line} is not UTF-8; save the file as UTF-8")]
-    InvalidUtf8 { line: usize },
-    #[error("the file is neither UTF-8 nor valid UTF-16; save the file as UTF-8")]
-    InvalidUtf16,
-}
-
-/// Reads a whole file as text, without its byte-order mark.
+/// Reads a whole file as text, without its byte-order mark. No byte is replaced, because the text may be a password.
 ///
 /// # Errors
-/// When it cannot be read, has more than `bytes_max` bytes, or is in none of these encodings: a
-/// clause that says which line is at fault and what to do.
+/// When the file cannot be read, has more than `bytes_max` bytes, or is not text: a clause that says which line is at
+/// fault and what to do.
 pub fn read(path: &Path, bytes_max: u64) -> io::Result<String> {
-    decode(crate::read_file(path, bytes_max)?).map_err(invalid)
+    decode(&crate::read_file(path, bytes_max)?)
 }
 
-fn invalid(reason: EncodingError) -> io::Error {
-    io::Error::new(io::ErrorKind::InvalidData, reason)
+/// Decodes a file in which only ASCII has a meaning, and whose comments may be in any code page. Invalid bytes become
+/// U+FFFD.
+pub fn decode_lossy(bytes: &[u8]) -> Cow<'_, str> {
+    UTF_8.decode(bytes).0
 }
 
-fn decode(bytes: Vec<u8>) -> Result<String, EncodingError> {
-    if let Some(text) = bytes.strip_prefix(UTF8_BOM) {
-        return utf8(text.to_vec());
-    }
-    if let Some(units) = bytes.strip_prefix(UTF16_LE_BOM) {
-        return utf16(String::from_utf16le(units));
-    }
-    if let Some(units) = bytes.strip_prefix(UTF16_BE_BOM) {
-        return utf16(String::from_utf16be(units));
-    }
-    // Text has no zero bytes, so a zero next to an ASCII character indicates UTF-16 without a mark.
-    match bytes[..] {
-        [first, 0, ..] if first != 0 => utf16(String::from_utf16le(&bytes)),
-        [0, second, ..] if second != 0 => utf16(String::from_utf16be(&bytes)),
-        _ => utf8(bytes),
-    }
+/// Removes the byte-order mark from text that another program has read from a file, such as Juju or a shell.
+pub fn without_bom(text: &str) -> &str {
+    text.trim_start_matches('\u{feff}')
 }
 
-fn utf8(bytes: Vec<u8>) -> Result<String, EncodingError> {
-    String::from_utf8(bytes).map_err(|error| {
-        let good = &error.as_bytes()[..error.utf8_error().valid_up_to()];
-        let line = good.iter().filter(|byte| **byte == b'\n').count() + 1;
-        EncodingError::InvalidUtf8 { line }
-    })
-}
-
-fn utf16(decoded: Result<String, FromUtf16Error>) -> Result<String, EncodingError> {
-    match decoded {
-        Ok(text) if !text.contains('\0') => Ok(text),
-        _ => Err(EncodingError::InvalidUtf16),
-    }
+fn decode(bytes: &[u8]) -> io::Result<String> {
+    let (text, _, is_malformed) = UTF_8.decode(bytes);
+    let Some(at) = text.find(if is_malformed { char::REPLACEMENT_CHARACTER } else { '\0' }) else {
+        return Ok(text.into_owned());
+    };
+    let line = text[..at].matches('\n').count() + 1;
+    let reason = format!("line {line} is not UTF-8 text; save the file as UTF-8");
+    Err(io::Error::new(io::ErrorKind::InvalidData, reason))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    const TEXT: &str = "name: é\n";
+    const TEXT: &str = "name: é\u{fffd}\n";
 
-    fn bytes_of(text: &str, unit: fn(u16) -> [u8; 2]) -> Vec<u8> {
+    fn utf16(text: &str, unit: fn(u16) -> [u8; 2]) -> Vec<u8> {
         text.encode_utf16().flat_map(unit).collect()
     }
 
     #[test]
-    fn utf8_and_utf16_files_decode_to_the_same_text() {
+    fn byte_order_mark_selects_the_encoding_and_is_removed() {
         let marked = format!("\u{feff}{TEXT}");
-        let files = [
+        for file in [
             TEXT.as_bytes().to_vec(),
             marked.as_bytes().to_vec(),
-            bytes_of(&marked, u16::to_le_bytes),
-            bytes_of(&marked, u16::to_be_bytes),
-            bytes_of(TEXT, u16::to_le_bytes),
-            bytes_of(TEXT, u16::to_be_bytes),
-        ];
-        for file in files {
-            assert_eq!(decode(file.clone()).as_deref(), Ok(TEXT), "{file:?}");
+            utf16(&marked, u16::to_le_bytes),
+            utf16(&marked, u16::to_be_bytes),
+        ] {
+            assert_eq!(decode(&file).unwrap(), TEXT, "{file:?}");
+            assert_eq!(decode_lossy(&file), TEXT, "{file:?}");
         }
-        assert_eq!(decode(Vec::new()).as_deref(), Ok(""));
+        assert_eq!(decode(b"").unwrap(), "");
     }
 
     #[test]
-    fn invalid_encoding_error_names_the_line_and_the_remedy() {
-        let latin = decode(b"a: b\n# caf\xe9\n".to_vec());
-        assert_eq!(latin.unwrap_err().to_string(), "line 2 is not UTF-8; save the file as UTF-8");
-        for half in [&b"\xff\xfea"[..], b"\xff\xfe\0\0a\0\0\0", b"\xfe\xff\xd8\0"] {
-            let reason = decode(half.to_vec()).expect_err("not text").to_string();
-            assert!(reason.contains("save the file as UTF-8"), "{reason}");
+    fn bytes_that_are_not_text_are_refused_with_the_line_and_the_remedy() {
+        for (file, line) in [
+            (&b"a: b\n# caf\xe9\n"[..], 2),
+            (b"\xff\xfea", 1),
+            (b"\xfe\xff\0\n\xd8\0", 2),
+            (b"\xff\xfe\0\0a\0\0\0", 1),
+            (&utf16("password", u16::to_le_bytes), 1),
+        ] {
+            let expected = format!("line {line} is not UTF-8 text; save the file as UTF-8");
+            assert_eq!(decode(file).unwrap_err().to_string(), expected);
         }
     }
 

@@ -39,16 +39,7 @@ impl<'a> Fields<'a> {
     }
 
     fn varint(&mut self) -> Option<u64> {
-        let mut number = 0;
-        for position in 0..10 {
-            let (&byte, rest) = self.rest.split_first()?;
-            self.rest = rest;
-            number |= u64::from(byte & 0x7f) << (7 * position);
-            if byte < 0x80 {
-                return Some(number);
-            }
-        }
-        None
+        prost::encoding::decode_varint(&mut self.rest).ok()
     }
 }
 

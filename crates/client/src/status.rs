@@ -21,16 +21,7 @@ pub fn check_trailers(trailers: &HeaderMap) -> Result<(), CallError> {
 
 /// Decodes gRPC's percent-encoding. Invalid escapes are left unchanged.
 fn decoded(text: &[u8]) -> String {
-    let mut bytes = Vec::with_capacity(text.len());
-    let mut rest = text;
-    while let Some((&first, after)) = rest.split_first() {
-        let code = if first == b'%' { after.get(..2) } else { None };
-        let code = code.and_then(|digits| std::str::from_utf8(digits).ok());
-        let byte = code.and_then(|digits| u8::from_str_radix(digits, 16).ok());
-        bytes.push(byte.unwrap_or(first));
-        rest = if byte.is_some() { &after[2..] } else { after };
-    }
-    String::from_utf8_lossy(&bytes).into_owned()
+    percent_encoding::percent_decode(text).decode_utf8_lossy().into_owned()
 }
 
 /// Checks the response headers, which already contain the status if the call failed immediately.

@@ -13,6 +13,7 @@ pub mod limits;
 mod open_enum;
 pub mod operations;
 pub mod phrases;
+pub mod printable;
 pub mod quoratectl;
 pub mod recovery;
 pub mod requests;

@@ -151,7 +151,7 @@ fn digest<D: Digest>(reader: &mut impl Read) -> io::Result<Sum> {
             Err(error) => return Err(error),
         }
     }
-    Ok(Sum(digest.finalize().iter().map(|byte| format!("{byte:02x}")).collect()))
+    Ok(Sum(base16ct::lower::encode_string(&digest.finalize())))
 }
 
 #[cfg(test)]

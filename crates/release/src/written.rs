@@ -57,7 +57,7 @@ fn sum_of(line: &str) -> Option<String> {
 /// escaped file name, or a byte-order mark.
 fn bare(word: &str) -> &str {
     let rest = word.rsplit([':', '=']).next().unwrap_or(word);
-    rest.trim_start_matches(['\\', '\u{feff}'])
+    bounded::text::without_bom(rest).trim_start_matches('\\')
 }
 
 fn is_hex(word: &str) -> bool {

@@ -5,7 +5,7 @@ use std::collections::HashSet;
 use x509_parser::prelude::FromDer;
 use x509_parser::revocation_list::CertificateRevocationList;
 
-use crate::facts::{CertificateFields, ParseError, hex, number};
+use crate::facts::{CertificateFields, ParseError, number};
 use crate::material::revocation_lists;
 use crate::material_error::MaterialError;
 
@@ -17,7 +17,7 @@ pub(crate) const CRL_BYTES_MAX: u64 = 16 << 20;
 pub(crate) enum RevocationError {
     #[error(transparent)]
     Unreadable(#[from] ParseError),
-    #[error("serial number {} is revoked", hex(.serial))]
+    #[error("serial number {} is revoked", base16ct::lower::encode_string(.serial))]
     Revoked { serial: Vec<u8> },
 }
 

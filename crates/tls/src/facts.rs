@@ -109,11 +109,6 @@ pub(crate) fn number(serial: &[u8]) -> Vec<u8> {
     serial.iter().copied().skip_while(|byte| *byte == 0).collect()
 }
 
-/// Bytes as lower-case hexadecimal.
-pub(crate) fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
-}
-
 fn names(certificate: &X509Certificate<'_>) -> Result<(Vec<String>, Vec<IpAddr>), ParseError> {
     let mut dns_names = Vec::new();
     let mut ip_addresses = Vec::new();

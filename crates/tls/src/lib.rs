@@ -15,7 +15,7 @@
 //! - [`Reloader`]: reloads files that were replaced.
 //! - [`Expiry`]: when the loaded certificates expire. [`TrustedCertificate`]: what a loaded CA bundle contains.
 //! - [`shared_ca()`]: whether one CA bundle accepts the certificates of another.
-//! - [`pem`]: the project's only PEM parser.
+//! - [`pem`]: reads PEM for the whole project, and rejects a file with a damaged block.
 //! - [`make`]: creates, inspects and compares keys, CSRs, certificates and CAs.
 
 #[cfg(feature = "connections")]

@@ -58,7 +58,7 @@ pub(crate) fn private_key(text: &[u8]) -> Result<PrivateKeyDer<'static>, Materia
     }
     let is_key = |block: &Block| block.label.ends_with("PRIVATE KEY");
     let mut found = choose(blocks(text, WHAT)?, WHAT, "PRIVATE KEY", is_key, |_| true)?;
-    let Block { label, line, der, is_encrypted } = found.swap_remove(0);
+    let Block { label, line, der, is_encrypted, .. } = found.swap_remove(0);
     match &*label {
         "ENCRYPTED PRIVATE KEY" => Err(MaterialError::EncryptedKey),
         _ if is_encrypted => Err(MaterialError::EncryptedKey),

@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 
-use crate::facts::{CertificateFields, ParseError, hex};
+use crate::facts::{CertificateFields, ParseError};
 
 /// Fields of the peer's verified certificate.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -28,7 +28,7 @@ impl PeerCertificate {
             dns_names: facts.dns_names,
             ip_addresses: facts.ip_addresses,
             not_after: facts.not_after,
-            serial: hex(&facts.serial),
+            serial: base16ct::lower::encode_string(&facts.serial),
         })
     }
 }

@@ -2,7 +2,7 @@
 
 use sha2::{Digest, Sha256};
 
-use crate::facts::{CertificateFields, hex};
+use crate::facts::CertificateFields;
 
 /// One certificate of a loaded CA bundle.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -20,7 +20,7 @@ pub struct TrustedCertificate {
 impl TrustedCertificate {
     pub(crate) fn of(der: &[u8], fields: &CertificateFields) -> Self {
         Self {
-            sha256: hex(&Sha256::digest(der)),
+            sha256: base16ct::lower::encode_string(&Sha256::digest(der)),
             subject: fields.subject.clone(),
             not_after_s: fields.not_after,
             is_ca: fields.may_issue,

@@ -1,16 +1,6 @@
-//! Splits, compares and joins PEM text without decoding its contents.
+//! Splits, compares and joins PEM text.
 
 use sha2::{Digest, Sha256};
-
-/// Prefix of a block's BEGIN marker.
-const BEGIN: &str = "-----BEGIN ";
-/// Prefix of a block's END marker.
-const END: &str = "-----END ";
-/// Suffix of both markers.
-const DASHES: &str = "-----";
-
-/// Fragments that indicate a truncated marker.
-const MARKER_FRAGMENTS: [&str; 3] = ["-----B", "-----E", "BEGIN CERTIFICATE"];
 
 /// Label of the blocks to extract. Keys and CSRs in the same text are ignored.
 const CERTIFICATE: &str = "CERTIFICATE";
@@ -24,32 +14,9 @@ const BLOCKS_MAX: usize = 64;
 /// Why PEM text cannot be split into certificates.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum PemError {
-    /// A BEGIN marker lacks its closing dashes.
-    #[error("damaged PEM, line {line}: the BEGIN line is incomplete")]
-    IncompleteBegin {
-        /// The line of the BEGIN marker, counted from 1.
-        line: usize,
-    },
-    /// A block has no END marker with the same label.
-    #[error("damaged PEM, line {line}: the {label} has no END line")]
-    MissingEnd {
-        /// The line of the BEGIN marker, counted from 1.
-        line: usize,
-        /// The block's label, such as `CERTIFICATE`.
-        label: String,
-    },
-    /// A certificate has a character outside the base64 alphabet.
-    #[error("damaged PEM, line {line}: the CERTIFICATE is not base64")]
-    NotBase64 {
-        /// The line of the BEGIN marker, counted from 1.
-        line: usize,
-    },
-    /// The text between blocks has a fragment of a marker.
-    #[error("damaged PEM, line {line}: unmatched BEGIN or END marker")]
-    UnmatchedMarker {
-        /// The line of the fragment, counted from 1.
-        line: usize,
-    },
+    /// A block is damaged.
+    #[error(transparent)]
+    Damaged(#[from] tls::pem::PemError),
     /// The text has more certificates than any real chain or bundle.
     #[error("{count} certificates: more than {BLOCKS_MAX}")]
     TooManyCertificates {
@@ -64,50 +31,14 @@ pub enum PemError {
 ///
 /// One line that says where the text is damaged. Skipping a truncated certificate would silently drop a trusted CA.
 pub fn blocks(text: &str) -> Result<Vec<String>, PemError> {
-    let mut blocks = Vec::new();
-    let mut at = 0;
-    while let Some(start) = text[at..].find(BEGIN).map(|start| at + start) {
-        let line = || line_number(text, start);
-        check_between(text, at, start)?;
-        let (label, body) = text[start + BEGIN.len()..]
-            .split_once(DASHES)
-            .filter(|(label, _)| !label.contains('\n'))
-            .ok_or_else(|| PemError::IncompleteBegin { line: line() })?;
-        let end = format!("{END}{label}{DASHES}");
-        let length = body.find(DASHES).filter(|length| body[*length..].starts_with(&end));
-        let length =
-            length.ok_or_else(|| PemError::MissingEnd { line: line(), label: label.to_owned() })?;
-        if !body[..length].chars().all(is_content) && label == CERTIFICATE {
-            return Err(PemError::NotBase64 { line: line() });
-        }
-        at = text.len() - body.len() + length + end.len();
-        if label == CERTIFICATE {
-            blocks.push(tidy(&text[start..at]));
-        }
-    }
-    check_between(text, at, text.len())?;
+    let certificates =
+        tls::pem::parse(text)?.into_iter().filter(|block| block.label == CERTIFICATE);
+    let blocks: Vec<String> = certificates.map(|block| tidy(&text[block.span])).collect();
     if blocks.len() <= BLOCKS_MAX {
         Ok(blocks)
     } else {
         Err(PemError::TooManyCertificates { count: blocks.len() })
     }
-}
-
-/// Any text is allowed between blocks, except fragments of a marker.
-fn check_between(text: &str, from: usize, to: usize) -> Result<(), PemError> {
-    let found = MARKER_FRAGMENTS.iter().filter_map(|mark| text[from..to].find(mark)).min();
-    match found {
-        Some(at) => Err(PemError::UnmatchedMarker { line: line_number(text, from + at) }),
-        None => Ok(()),
-    }
-}
-
-fn line_number(text: &str, at: usize) -> usize {
-    text[..at].matches('\n').count() + 1
-}
-
-fn is_content(c: char) -> bool {
-    c.is_ascii_alphanumeric() || "+/=".contains(c) || c.is_whitespace()
 }
 
 /// Normalizes PEM text: removes spaces around lines, empty lines and carriage returns.
@@ -120,7 +51,7 @@ pub fn tidy(text: &str) -> String {
 pub fn fingerprint(text: &str) -> String {
     let bare: String = text.split_whitespace().collect();
     let digest = Sha256::digest(bare.as_bytes());
-    digest[..FINGERPRINT_BYTES].iter().map(|byte| format!("{byte:02x}")).collect()
+    base16ct::lower::encode_string(&digest[..FINGERPRINT_BYTES])
 }
 
 #[cfg(test)]
@@ -128,7 +59,7 @@ mod tests {
     use super::*;
 
     fn block(content: &str) -> String {
-        format!("{BEGIN}CERTIFICATE-----\n{content}\n{END}CERTIFICATE-----\n")
+        format!("-----BEGIN CERTIFICATE-----\n{content}\n-----END CERTIFICATE-----\n")
     }
 
     #[test]
@@ -147,13 +78,7 @@ mod tests {
         let one = block("AAAA");
         let cut = &one[..one.len() - 10];
         for (text, why) in [
-            (format!("{one}{cut}"), "line 4: the CERTIFICATE has no END line"),
-            (format!("{cut}{one}"), "line 1: the CERTIFICATE has no END line"),
-            (format!("{one}{BEGIN}CERT"), "line 4: the BEGIN line is incomplete"),
-            (format!("{one}-----BEG"), "line 4: unmatched BEGIN or END marker"),
-            (one[5..].to_owned(), "line 1: unmatched BEGIN or END marker"),
-            (format!("\n{}", block("AA\u{fffd}A")), "line 2: the CERTIFICATE is not base64"),
-            (block("AAAA").replace("END C", "END X509 C"), "no END line"),
+            (format!("{one}{cut}"), "line 4: damaged PEM"),
             (one.repeat(BLOCKS_MAX + 1), "65 certificates"),
         ] {
             let error = blocks(&text).unwrap_err().to_string();

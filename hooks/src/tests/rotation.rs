@@ -69,7 +69,7 @@ impl Random {
 }
 
 fn pem(text: &str) -> String {
-    format!("-----BEGIN CERTIFICATE-----\n{text}\n-----END CERTIFICATE-----\n")
+    ::tls::pem::encode("CERTIFICATE", text.as_bytes())
 }
 
 impl Simulation {

@@ -65,9 +65,7 @@ impl CertificateDir {
     /// Creates a CRL that revokes `<name>.pem`.
     pub fn revoke(&self, authority: &Authority, name: &str, list: &str) {
         let serial = tls::make::inspect(&self.read(&format!("{name}.pem"))).unwrap().serial;
-        let digits: Vec<char> = serial.chars().collect();
-        let bytes = digits.chunks(2).map(|two| two.iter().collect::<String>());
-        let serial: Vec<u8> = bytes.map(|two| u8::from_str_radix(&two, 16).unwrap()).collect();
+        let serial = base16ct::lower::decode_vec(serial).unwrap();
         let revoked = rcgen::RevokedCertParams {
             serial_number: rcgen::SerialNumber::from_slice(&serial),
             revocation_time: rcgen::date_time_ymd(2001, 1, 1),

@@ -111,7 +111,7 @@ pub(crate) fn replace(path: &Path, content: &[u8]) -> Result<PathBuf> {
 }
 
 pub(crate) fn hex<D: Digest>(bytes: &[u8]) -> String {
-    D::digest(bytes).iter().map(|byte| format!("{byte:02x}")).collect()
+    base16ct::lower::encode_string(&D::digest(bytes))
 }
 
 #[cfg(test)]

@@ -3,8 +3,8 @@
 use std::path::Path;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use chrono::DateTime;
 use raft::{MemberInfo, PeerStatus, Recovered, SurveyedMember, SurvivorSummary};
-use time::OffsetDateTime;
 
 use super::Options;
 
@@ -97,16 +97,9 @@ fn name(member: &MemberInfo) -> String {
 /// `2026-12-31 23:59:59 UTC (5 min ago)`
 fn moment(at: SystemTime) -> String {
     let seconds = at.duration_since(UNIX_EPOCH).map_or(0, |since| since.as_secs());
-    let time =
-        i64::try_from(seconds).ok().and_then(|at| OffsetDateTime::from_unix_timestamp(at).ok());
-    let time = time.unwrap_or(OffsetDateTime::UNIX_EPOCH);
-    let ((year, month, day), (hour, minute, second)) = (time.to_calendar_date(), time.to_hms());
+    let time = i64::try_from(seconds).ok().and_then(|at| DateTime::from_timestamp(at, 0));
     let ago = SystemTime::now().duration_since(at).unwrap_or_default();
-    format!(
-        "{year:04}-{:02}-{day:02} {hour:02}:{minute:02}:{second:02} UTC ({} ago)",
-        u8::from(month),
-        rough(ago)
-    )
+    format!("{} ({} ago)", time.unwrap_or_default(), rough(ago))
 }
 
 fn rough(time: Duration) -> String {

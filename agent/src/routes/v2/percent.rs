@@ -1,5 +1,9 @@
 //! Percent-encoding, as paths, queries and forms have it.
 
+use std::borrow::Cow;
+
+use percent_encoding::percent_decode;
+
 /// What a `+` means.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Plus {
@@ -22,39 +26,18 @@ pub struct InvalidEscape {
 /// # Errors
 /// The error text of Go's library, which includes the invalid escape.
 pub fn decode(encoded: &[u8], plus: Plus) -> Result<String, InvalidEscape> {
-    let is_encoded = encoded.contains(&b'%') || (plus == Plus::Space && encoded.contains(&b'+'));
-    if !is_encoded && let Ok(text) = str::from_utf8(encoded) {
-        return Ok(text.to_owned());
-    }
-    let mut decoded = Vec::with_capacity(encoded.len());
-    let mut rest = encoded;
-    while let [first, more @ ..] = rest {
-        rest = more;
-        match first {
-            b'%' => {
-                let byte = more.first_chunk::<2>().and_then(|digits| byte(*digits));
-                decoded.push(byte.ok_or_else(|| refusal(more))?);
-                rest = &more[2..];
-            }
-            b'+' if plus == Plus::Space => decoded.push(b' '),
-            byte => decoded.push(*byte),
+    // The library leaves an invalid escape unchanged, but etcd rejects it.
+    for at in (0..encoded.len()).filter(|at| encoded[*at] == b'%') {
+        let digits = &encoded[at + 1..encoded.len().min(at + 3)];
+        if digits.len() < 2 || !digits.iter().all(u8::is_ascii_hexdigit) {
+            return Err(InvalidEscape { digits: String::from_utf8_lossy(digits).into_owned() });
         }
     }
-    Ok(match String::from_utf8(decoded) {
-        Ok(text) => text,
-        Err(error) => String::from_utf8_lossy(error.as_bytes()).into_owned(),
-    })
-}
-
-fn byte([high, low]: [u8; 2]) -> Option<u8> {
-    let digit =
-        |character: u8| char::from(character).to_digit(16).and_then(|d| u8::try_from(d).ok());
-    Some((digit(high)? << 4) | digit(low)?)
-}
-
-fn refusal(after_percent: &[u8]) -> InvalidEscape {
-    let piece = &after_percent[..after_percent.len().min(2)];
-    InvalidEscape { digits: String::from_utf8_lossy(piece).into_owned() }
+    let mut encoded = Cow::Borrowed(encoded);
+    if plus == Plus::Space && encoded.contains(&b'+') {
+        encoded = encoded.iter().map(|&byte| if byte == b'+' { b' ' } else { byte }).collect();
+    }
+    Ok(percent_decode(&encoded).decode_utf8_lossy().into_owned())
 }
 
 #[cfg(test)]

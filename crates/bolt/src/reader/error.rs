@@ -21,7 +21,7 @@ pub enum ReadError {
         source: io::Error,
     },
     /// The file has no valid meta page, or its meta page does not match the file size.
-    #[error("{} is not a bolt file: {reason}; use another copy", path.display())]
+    #[error("{} is not a bolt file: {reason}; unpack it if it is compressed, or use another copy", path.display())]
     NotBolt {
         /// The file.
         path: PathBuf,

@@ -3,9 +3,9 @@
 //! Proxies are configured with peer addresses (`name=peer-url,...`) and learn the client URLs from `/members`. Both
 //! endpoints are read-only and expose only what any client may know.
 
-use std::fmt::Write;
 use std::io;
 
+use serde::Serialize;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use super::socket::Stream;
@@ -63,42 +63,29 @@ fn page(request: &[u8], facts: &HttpInfo) -> String {
     )
 }
 
-/// Members in etcd's JSON: ids are numbers, what is empty is left out.
+/// A member in etcd's JSON: the ID is a number, and empty fields are left out.
+#[derive(Serialize)]
+struct ListedMember<'a> {
+    id: u64,
+    #[serde(rename = "peerURLs")]
+    peer_urls: &'a [String],
+    #[serde(rename = "isLearner", skip_serializing_if = "std::ops::Not::not")]
+    is_learner: bool,
+    #[serde(skip_serializing_if = "str::is_empty")]
+    name: &'a str,
+    #[serde(rename = "clientURLs", skip_serializing_if = "<[_]>::is_empty")]
+    client_urls: &'a [String],
+}
+
 fn list(members: &[MemberInfo]) -> String {
-    let one = |member: &MemberInfo| {
-        let mut text =
-            format!("{{\"id\":{},\"peerURLs\":{}", member.id.0, texts(&member.peer_urls));
-        if member.is_learner {
-            text += ",\"isLearner\":true";
-        }
-        if !member.name.is_empty() {
-            text = text + ",\"name\":" + &quoted(&member.name);
-        }
-        if !member.client_urls.is_empty() {
-            text = text + ",\"clientURLs\":" + &texts(&member.client_urls);
-        }
-        text + "}"
-    };
-    format!("[{}]\n", members.iter().map(one).collect::<Vec<_>>().join(","))
-}
-
-fn texts(texts: &[String]) -> String {
-    format!("[{}]", texts.iter().map(|text| quoted(text)).collect::<Vec<_>>().join(","))
-}
-
-/// A JSON string (RFC 8259, section 7).
-fn quoted(text: &str) -> String {
-    let mut quoted = "\"".to_owned();
-    for character in text.chars() {
-        match character {
-            '"' | '\\' => quoted.extend(['\\', character]),
-            control if control < ' ' => {
-                let _ = write!(quoted, "\\u{:04x}", u32::from(control));
-            }
-            other => quoted.push(other),
-        }
-    }
-    quoted + "\""
+    let listed = members.iter().map(|member| ListedMember {
+        id: member.id.0,
+        peer_urls: &member.peer_urls,
+        is_learner: member.is_learner,
+        name: &member.name,
+        client_urls: &member.client_urls,
+    });
+    serde_json::to_string(&Vec::from_iter(listed)).expect("strings and numbers are JSON") + "\n"
 }
 
 #[cfg(test)]

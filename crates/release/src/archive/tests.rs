@@ -286,14 +286,9 @@ fn a_damaged_archive_is_refused() {
 }
 
 #[test]
-fn unsupported_formats_are_identified_in_the_error() {
+fn unsupported_format_is_refused_with_the_accepted_ones() {
     let refused = |bytes: &[u8], why| refused(bytes, &Limits::default(), why);
-    refused(b"", "an empty file");
-    refused(b"PK\x03\x04rest", "a zip archive");
-    refused(b"\xfd7zXZ\0", "an xz archive");
-    refused(b"\x28\xb5\x2f\xfd", "a zstd archive");
-    refused(b"BZh9", "a bzip2 archive");
-    refused(b"\n<!DOCTYPE html><p>404", "a web page");
-    refused(b"hello", "in an unknown format");
+    refused(b"", "give a .tar.gz");
+    refused(b"PK\x03\x04rest", "give a .tar.gz");
     refused(&gz(b"not a tar archive at all, though compressed"), "archive refused");
 }

@@ -34,9 +34,10 @@ const CHUNK_BYTES: usize = 64 * 1024;
 pub fn unpack(archive: &Path, staging: &Path, limits: &Limits) -> Result<PathBuf, ArchiveError> {
     let mut file = File::open(archive).map_err(ArchiveError::io("open", archive))?;
     let reading = ArchiveError::reading(archive);
-    let format = format::detect(&mut file).map_err(&reading)?.map_err(|looks_like| {
-        let why = format!("it is {looks_like}: give a .tar.gz, a .tar or the executable quorate");
-        ArchiveError::refused(why)
+    let format = format::detect(&mut file).map_err(&reading)?.ok_or_else(|| {
+        ArchiveError::refused(
+            "its format is unknown: give a .tar.gz, a .tar or the executable quorate",
+        )
     })?;
     file.rewind().map_err(&reading)?;
     let reader = BufReader::new(file);

@@ -401,7 +401,7 @@ fn a_verified_archive_that_is_not_a_release_is_refused() {
     let bytes = b"<html>not found</html>".to_vec();
     let sum = Sum::sha256(&mut bytes.as_slice()).unwrap().to_string();
     let server = Server::start(move |exchange| exchange.whole(&[], &bytes));
-    fails_with(&request(&server.url("q"), &sum), 5, "a web page");
+    fails_with(&request(&server.url("q"), &sum), 5, "its format is unknown");
 }
 
 #[test]

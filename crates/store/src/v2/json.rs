@@ -2,7 +2,7 @@
 
 use std::fmt::{Display, Write};
 
-use time::OffsetDateTime;
+use chrono::{DateTime, SecondsFormat};
 
 use crate::model::v2::{Action, Content, Error, Event, Index, Node, Path, UnixNanos};
 use crate::state::v2::Listing;
@@ -223,12 +223,9 @@ fn may_need_escape(byte: u8) -> bool {
 
 /// Formats as `2026-12-21T13:29:24.0368Z`: trailing zeros of the fraction are dropped, and so is a zero fraction.
 pub fn rfc3339(moment: UnixNanos) -> String {
-    let time = OffsetDateTime::from_unix_timestamp_nanos(i128::from(moment.0));
-    let time = time.expect("64 bits reach from 1677 to 2262");
-    let (date, (hour, minute, second, ns)) = (time.date(), time.to_hms_nano());
-    let (year, month, day) = (date.year(), u8::from(date.month()), date.day());
-    let whole = format!("{year:04}-{month:02}-{day:02}T{hour:02}:{minute:02}:{second:02}.{ns:09}");
-    format!("{}Z", whole.trim_end_matches('0').trim_end_matches('.'))
+    let whole =
+        DateTime::from_timestamp_nanos(moment.0).to_rfc3339_opts(SecondsFormat::Nanos, true);
+    format!("{}Z", whole.trim_end_matches(['0', 'Z']).trim_end_matches('.'))
 }
 
 #[cfg(test)]

@@ -7,7 +7,6 @@ use rcgen::{
     RevokedCertParams, SerialNumber,
 };
 
-use super::convert::pem;
 use super::pair::{generate, key};
 use super::signer::Signer;
 use super::{Pair, Usage, Validity, inspect, matches, permits, request, subject, verify_chain};
@@ -133,7 +132,7 @@ impl Authority {
         };
         let draft =
             params.signed_by(&self.signer.draft_issuer).map_err(subject::cannot("a CRL"))?;
-        Ok(pem("X509 CRL", &self.signer.finish(draft.der())?))
+        Ok(crate::pem::encode("X509 CRL", &self.signer.finish(draft.der())?))
     }
 
     /// Issues a certificate for a CSR after checking the CSR's signature. Only the key, common name and SANs come from
@@ -162,7 +161,7 @@ impl Authority {
 
     /// Signs a certificate, and verifies it as a member would at the first second at which both it and the CA are valid.
     fn finish(&self, draft: &Certificate, usage: Usage) -> Result<String, Error> {
-        let cert_pem = pem("CERTIFICATE", &self.signer.finish(draft.der())?);
+        let cert_pem = crate::pem::encode("CERTIFICATE", &self.signer.finish(draft.der())?);
         let (issued, ca) = (inspect(&cert_pem)?, inspect(self.cert_pem())?);
         if let Some(san) = issued.sans.iter().find(|san| !permits(self.cert_pem(), san)) {
             return Err(Error::Material(format!("the CA's name constraints do not permit {san}")));
@@ -176,7 +175,6 @@ impl Authority {
 }
 
 fn parse_serial(text: &str) -> Result<SerialNumber, Error> {
-    let byte = |at| u8::from_str_radix(text.get(at..at + 2)?, 16).ok();
-    let bytes: Option<Vec<u8>> = (0..text.len()).step_by(2).map(byte).collect();
-    bytes.map(Into::into).ok_or_else(|| Error::Material(format!("{text:?} is not a serial number")))
+    let bytes = base16ct::mixed::decode_vec(text);
+    bytes.map(Into::into).map_err(|_| Error::Material(format!("{text:?} is not a serial number")))
 }

@@ -3,7 +3,7 @@
 use sha2::{Digest, Sha256};
 
 use super::Usage;
-use crate::facts::{CertificateFields, hex};
+use crate::facts::CertificateFields;
 use crate::material_error::MaterialError;
 use crate::trust::Trust;
 use crate::{Error, material, provider};
@@ -46,12 +46,12 @@ pub fn inspect(cert_pem: &str) -> Result<Inspected, Error> {
         sans: facts.dns_names.into_iter().chain(addresses).collect(),
         not_before: facts.not_before,
         not_after: facts.not_after,
-        serial: hex(&facts.serial),
+        serial: base16ct::lower::encode_string(&facts.serial),
         issuer: facts.issuer,
         is_ca: facts.is_ca,
         may_issue: facts.may_issue,
         subject_bytes: facts.subject_bytes,
-        public_key_sha256: hex(&Sha256::digest(&facts.public_key)),
+        public_key_sha256: base16ct::lower::encode_string(&Sha256::digest(&facts.public_key)),
     })
 }
 

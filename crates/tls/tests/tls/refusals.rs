@@ -263,9 +263,7 @@ async fn certificate_revoked_by_the_second_crl_is_rejected() {
 pub(crate) fn revocations(site: &Site, name: &str) -> rcgen::CertificateRevocationList {
     let pem = std::fs::read_to_string(site.path(&format!("{name}.pem"))).unwrap();
     let serial = tls::make::inspect(&pem).unwrap().serial;
-    let bytes = serial.as_bytes().chunks(2);
-    let bytes = bytes.map(|two| u8::from_str_radix(std::str::from_utf8(two).unwrap(), 16).unwrap());
-    let serial: Vec<u8> = bytes.collect();
+    let serial = base16ct::lower::decode_vec(serial).unwrap();
     let revoked = rcgen::RevokedCertParams {
         serial_number: rcgen::SerialNumber::from_slice(&serial),
         revocation_time: rcgen::date_time_ymd(2001, 1, 1),

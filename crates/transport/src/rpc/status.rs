@@ -2,6 +2,7 @@
 
 use http::header::CONTENT_TYPE;
 use http::{HeaderMap, HeaderName, HeaderValue, Response};
+use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 use tonic::Code;
 
 use super::response_body::Answer;
@@ -89,16 +90,9 @@ fn put_error(headers: &mut HeaderMap, code: Code, text: &str) {
 
 /// Printable ASCII stays, everything else and `%` become `%XX` (PROTOCOL-HTTP2, "Status-Message").
 fn percent_encoded(text: &str) -> HeaderValue {
-    const HEX: &[u8; 16] = b"0123456789ABCDEF";
-    let mut encoded = Vec::with_capacity(text.len());
-    for byte in text.bytes() {
-        if (b' '..=b'~').contains(&byte) && byte != b'%' {
-            encoded.push(byte);
-        } else {
-            encoded.extend([b'%', HEX[usize::from(byte >> 4)], HEX[usize::from(byte & 15)]]);
-        }
-    }
-    HeaderValue::from_bytes(&encoded).expect("printable ASCII is a header value")
+    const ESCAPED: &AsciiSet = &CONTROLS.add(b'%');
+    let encoded = utf8_percent_encode(text, ESCAPED).to_string();
+    HeaderValue::try_from(encoded).expect("printable ASCII is a header value")
 }
 
 #[cfg(test)]
@@ -109,6 +103,7 @@ mod tests {
     fn texts_survive_as_header_values() {
         assert_eq!(percent_encoded("etcdserver: no leader"), "etcdserver: no leader");
         assert_eq!(percent_encoded("100%\n\u{e9}"), "100%25%0A%C3%A9");
+        assert_eq!(percent_encoded("\x1f ~\x7f"), "%1F ~%7F");
     }
 
     /// A write whose outcome is not known must not be repeated by the client on its own.

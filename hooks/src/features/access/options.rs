@@ -85,7 +85,7 @@ fn password(uri: &str, unit: &Unit) -> Result<RedactedString, RootPasswordError>
 
 /// A value that came from a file may have a byte order mark and a line end.
 pub(super) fn checked(value: &str) -> Result<RedactedString, RootPasswordError> {
-    let password = value.trim_start_matches('\u{feff}').trim_end_matches(['\r', '\n']);
+    let password = bounded::text::without_bom(value).trim_end_matches(['\r', '\n']);
     if (1..=PASSWORD_BYTES_MAX).contains(&password.len()) && !password.contains(char::is_control) {
         Ok(RedactedString(password.to_owned()))
     } else {

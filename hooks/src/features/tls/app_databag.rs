@@ -246,7 +246,7 @@ mod tests {
     use crate::model::credentials::{Issuer, KeyKind, RedactedString, Request, SubjectNames};
 
     fn pem(text: &str) -> String {
-        format!("-----BEGIN CERTIFICATE-----\n{text}\n-----END CERTIFICATE-----\n")
+        ::tls::pem::encode("CERTIFICATE", text.as_bytes())
     }
 
     fn databag(phase: Phase, authorities: &[&str], trusts: &[&str]) -> UnitDatabag {

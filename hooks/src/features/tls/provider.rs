@@ -291,7 +291,7 @@ mod tests {
     use crate::model::credentials::{Issuer, KeyKind, Request};
 
     fn pem(text: &str) -> String {
-        format!("-----BEGIN CERTIFICATE-----\n{text}\n-----END CERTIFICATE-----\n")
+        ::tls::pem::encode("CERTIFICATE", text.as_bytes())
     }
 
     fn names() -> BTreeMap<String, SubjectNames> {
@@ -423,7 +423,7 @@ mod tests {
         let provider = provider(&[("certificates", json!([entry]).to_string())], &[]);
         let refusal = answers(&provider)[MEMBER].clone().unwrap_err();
         assert!(
-            refusal.why.contains("the chain in its response: damaged PEM, line 1"),
+            refusal.why.contains("the chain in its response: line 1: damaged PEM"),
             "{refusal:?}"
         );
     }

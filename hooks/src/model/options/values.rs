@@ -45,8 +45,7 @@ pub(crate) fn int(config: &Config, name: &str, default: i64) -> Result<i64, Opti
 /// config app x=@file`.
 pub(crate) fn text(config: &Config, name: &str, default: &str) -> Result<String, OptionTypeError> {
     let value = config.string(name).map_err(|_| OptionTypeError::Text { name: name.to_owned() })?;
-    let is_around = |c: char| c.is_whitespace() || c == '\u{feff}';
-    Ok(value.unwrap_or(default).trim_matches(is_around).to_owned())
+    Ok(bounded::text::without_bom(value.unwrap_or(default)).trim().to_owned())
 }
 
 /// Shortens an option value to fit into a status.

@@ -1,6 +1,5 @@
 //! Release archives, good and bad ones.
 
-use std::fmt::Write as _;
 use std::io::Write as _;
 
 use flate2::Compression;
@@ -40,24 +39,17 @@ pub fn with_path(path: &str) -> Vec<u8> {
 
 /// SHA-1 of some bytes, in hexadecimal digits.
 pub fn sha1(bytes: &[u8]) -> String {
-    hex(&Sha1::digest(bytes))
+    base16ct::lower::encode_string(&Sha1::digest(bytes))
 }
 
 /// SHA-256 of some bytes, in hexadecimal digits.
 pub fn sha256(bytes: &[u8]) -> String {
-    hex(&Sha256::digest(bytes))
+    base16ct::lower::encode_string(&Sha256::digest(bytes))
 }
 
 /// SHA-512 of some bytes, in hexadecimal digits.
 pub fn sha512(bytes: &[u8]) -> String {
-    hex(&Sha512::digest(bytes))
-}
-
-fn hex(bytes: &[u8]) -> String {
-    bytes.iter().fold(String::new(), |mut text, byte| {
-        let _ = write!(text, "{byte:02x}");
-        text
-    })
+    base16ct::lower::encode_string(&Sha512::digest(bytes))
 }
 
 /// Builds a `.tar.gz` without validating entry names, so that tests can include unsafe paths.

@@ -2,8 +2,8 @@
 
 use std::fmt::{self, Display};
 
+use chrono::{DateTime, Utc};
 pub use duration::span;
-use time::OffsetDateTime;
 
 /// Units of bytes, each 1024 of the one before.
 const SIZES: [&str; 5] = ["B", "KiB", "MiB", "GiB", "TiB"];
@@ -37,18 +37,16 @@ pub fn rate(each_s: f64) -> String {
 
 /// A day: `2027-01-15`.
 pub fn day(seconds: i64) -> String {
-    let (year, month, day) = at(seconds).to_calendar_date();
-    format!("{year:04}-{:02}-{day:02}", u8::from(month))
+    at(seconds).date_naive().to_string()
 }
 
 /// A moment: `2027-01-15 08:00:00 UTC`.
 pub fn moment(seconds: i64) -> String {
-    let (hour, minute, second) = at(seconds).to_hms();
-    format!("{} {hour:02}:{minute:02}:{second:02} UTC", day(seconds))
+    at(seconds).to_string()
 }
 
-fn at(seconds: i64) -> OffsetDateTime {
-    OffsetDateTime::from_unix_timestamp(seconds).unwrap_or(OffsetDateTime::UNIX_EPOCH)
+fn at(seconds: i64) -> DateTime<Utc> {
+    DateTime::from_timestamp(seconds, 0).unwrap_or_default()
 }
 
 /// Displays a number with one decimal if it is below 10 and not whole.

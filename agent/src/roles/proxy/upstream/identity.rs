@@ -20,7 +20,6 @@ use serde::Deserialize;
 use tonic::Status;
 use transport::rpc::method::Method;
 use transport::rpc::status;
-use x509_parser::pem::Pem;
 
 use crate::routes::forwarded::{FORWARDED, NO_CREDENTIALS};
 use crate::routes::json;
@@ -118,9 +117,9 @@ pub fn explain_http<B>(response: &mut Response<B>) {
 pub fn has_common_name(cert_file: &Path) -> bool {
     let is_nameless = || {
         let text = std::fs::read(cert_file).ok()?;
-        let mut blocks = Pem::iter_from_buffer(&text).map_while(Result::ok);
-        let leaf = blocks.find(|block| block.label.ends_with("CERTIFICATE"))?;
-        let certificate = leaf.parse_x509().ok()?;
+        let blocks = tls::pem::blocks(&text).ok()?;
+        let leaf = blocks.iter().find(|block| block.label.ends_with("CERTIFICATE"))?;
+        let (_, certificate) = x509_parser::parse_x509_certificate(&leaf.der).ok()?;
         Some(certificate.subject().iter_common_name().next().is_none())
     };
     is_nameless() != Some(true)

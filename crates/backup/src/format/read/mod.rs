@@ -70,7 +70,7 @@ impl BackupFile {
     /// Opens a file.
     ///
     /// # Errors
-    /// When it cannot be read, is no database, or not one of etcd; the error says what it looks like.
+    /// When it cannot be read, is no database, or not one of etcd.
     pub fn open(path: &Path) -> Result<Self, ReadError> {
         Self::open_with(path, None)
     }
@@ -176,8 +176,8 @@ impl BackupFile {
             Some(expected) if expected != found && !may_be_wrong => {
                 Err(ReadError::ChecksumMismatch {
                     path: self.path.clone(),
-                    expected: hexadecimal(&expected),
-                    found: hexadecimal(&found),
+                    expected: base16ct::lower::encode_string(&expected),
+                    found: base16ct::lower::encode_string(&found),
                 })
             }
             _ => Ok(found),
@@ -378,8 +378,4 @@ impl BackupFile {
         }
         Ok(None)
     }
-}
-
-fn hexadecimal(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }

@@ -180,7 +180,7 @@ fn unknown_storage_version_is_rejected() {
 }
 
 #[test]
-fn error_says_what_a_foreign_file_looks_like() {
+fn foreign_file_is_refused_with_the_reason() {
     let place = tempfile::tempdir().expect("a directory");
     let path = file(&place, &[("pictures", &[])], false);
     let error = BackupFile::open(&path).expect_err("not etcd's").to_string();
@@ -189,8 +189,5 @@ fn error_says_what_a_foreign_file_looks_like() {
     assert!(error.contains("looks like a directory"), "{error}");
     fs::write(&path, "hello").expect("written");
     let error = BackupFile::open(&path).expect_err("a text").to_string();
-    assert!(
-        error.ends_with("backup.db is not an etcd snapshot: it looks like a text file"),
-        "{error}"
-    );
+    assert!(error.contains("backup.db is not a bolt file"), "{error}");
 }

@@ -125,5 +125,5 @@ pub fn leases_sum(leases: &BTreeMap<i64, i64>) -> String {
 
 /// Formats a digest in hexadecimal, as `sha256sum` does.
 pub fn hex(sum: Sha256) -> String {
-    sum.finalize().iter().map(|byte| format!("{byte:02x}")).collect()
+    base16ct::lower::encode_string(&sum.finalize())
 }

@@ -21,7 +21,7 @@ impl Provenance {
             members: members.map(|it| Member { id: it.id, peer_urls: it.peer_ur_ls }).collect(),
             lineage: serde_json::from_str(&details.lineage_json).ok(),
             parents: details.parents,
-            token_sha256: details.token_sha256.iter().map(|byte| format!("{byte:02x}")).collect(),
+            token_sha256: base16ct::lower::encode_string(&details.token_sha256),
         }
     }
 }

@@ -224,14 +224,13 @@ fn read_key_file(path: &Path) -> Result<String, KeyFileError> {
     }
     let bytes = bounded::read_file(path, KEY_FILE_BYTES_MAX);
     let bytes = bytes.map_err(|error| KeyFileError::Unreadable { path: path.to_owned(), error })?;
-    // Keys are ASCII, so this also reads the UTF-16 files that PowerShell writes.
-    Ok(bytes.into_iter().filter(|byte| (1..0x80).contains(byte)).map(char::from).collect())
+    Ok(bounded::text::decode_lossy(&bytes).into_owned())
 }
 
 /// The keys in a text, without comments.
 fn words(text: &str) -> impl Iterator<Item = &str> {
-    let lines = text.lines().filter_map(|line| line.split('#').next());
-    let is_separator = |it: char| it.is_whitespace() || [',', '\u{feff}'].contains(&it);
+    let lines = text.lines().filter_map(|line| bounded::text::without_bom(line).split('#').next());
+    let is_separator = |it: char| it.is_whitespace() || it == ',';
     lines.flat_map(move |line| line.split(is_separator)).filter(|word| !word.is_empty())
 }
 
@@ -284,13 +283,14 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn key_files_may_have_comments_and_any_encoding() {
+    fn key_files_may_have_comments_and_a_byte_order_mark() {
         let ((one, private), (two, _)) = (pair(), pair());
         let place = tempfile::tempdir().expect("a directory");
         let path = place.path().join("keys");
         let text = format!("\u{feff}# operators\r\n{one}\r\n\r\n{two}");
         let utf16: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
-        for content in [text.into_bytes(), utf16] {
+        let latin1 = [b"# K\xf6ln\n", one.as_bytes()].concat();
+        for content in [text.into_bytes(), utf16, latin1] {
             std::fs::write(&path, content).expect("written");
             let parsed = Recipients::parse(&[path.display().to_string(), format!("{one}, {two}")]);
             assert_eq!(parsed.expect("two keys").0.len(), 2);

@@ -34,8 +34,7 @@ const STATUS_BLOCK: [&str; 5] = [
 ];
 
 fn hex(text: &str) -> Vec<u8> {
-    let digits: Vec<u32> = text.chars().map(|c| c.to_digit(16).expect("hexadecimal")).collect();
-    digits.chunks(2).map(|pair| (pair[0] << 4 | pair[1]) as u8).collect()
+    base16ct::mixed::decode_vec(text).expect("hexadecimal")
 }
 
 fn frame(kind: u8, flags: u8, payload: &[u8]) -> Vec<u8> {

@@ -7,6 +7,7 @@
 //! ```
 
 use aes::Aes128;
+use aes::cipher::block_padding::Pkcs7;
 use aes::cipher::{BlockModeDecrypt, KeyIvInit};
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE;
@@ -36,14 +37,8 @@ pub(super) fn decrypt(key: &str, token: &str) -> Option<String> {
         .ok()?;
     let (iv, ciphertext) =
         signed.strip_prefix(&[VERSION])?.get(8..)?.split_at_checked(BLOCK_BYTES)?;
-    let mut cipher = cbc::Decryptor::<Aes128>::new_from_slices(encryption_key, iv).ok()?;
-    let mut text = ciphertext.to_vec();
-    for block in text.chunks_mut(BLOCK_BYTES) {
-        cipher.decrypt_block(block.try_into().ok()?);
-    }
-    // PKCS #7 padding.
-    text.truncate(text.len().checked_sub(usize::from(*text.last()?))?);
-    String::from_utf8(text).ok()
+    let cipher = cbc::Decryptor::<Aes128>::new_from_slices(encryption_key, iv).ok()?;
+    String::from_utf8(cipher.decrypt_padded::<Pkcs7>(&mut ciphertext.to_vec()).ok()?.to_vec()).ok()
 }
 
 #[cfg(test)]

@@ -168,7 +168,7 @@ fn version_1(bag: &BTreeMap<String, String>) -> Result<Vec<RawRequest>, DatabagE
     for request in &mut requests {
         let id = request.request_id.get_or_insert_with(|| {
             let digest = Sha256::digest(format!("{}:{}", request.resource, request.salt));
-            digest[..8].iter().map(|byte| format!("{byte:02x}")).collect()
+            base16ct::lower::encode_string(&digest[..8])
         });
         if !(1..=ID_BYTES_MAX).contains(&id.len())
             || request.salt.len() > ID_BYTES_MAX

@@ -49,7 +49,7 @@ impl Settings {
 
     /// A value that came from a file may have a byte order mark and a line end.
     pub(super) fn get(&self, key: &str) -> Option<&str> {
-        let text = self.values.get(key)?.trim_start_matches('\u{feff}').trim();
+        let text = bounded::text::without_bom(self.values.get(key)?).trim();
         (!text.is_empty()).then_some(text)
     }
 

@@ -4,10 +4,9 @@
 //! become `\xNN`.
 
 use std::borrow::Cow;
+use std::fmt::Write;
 
 use serde::Serializer;
-
-const HEX_DIGITS: &[u8; 16] = b"0123456789abcdef";
 
 /// Escapes `bytes`. Allocates only if they are not plain ASCII.
 pub fn escape(bytes: &[u8]) -> Cow<'_, str> {
@@ -49,7 +48,10 @@ pub fn unescape(text: &str) -> Vec<u8> {
 }
 
 /// Serializes bytes as an escaped string, for `#[serde(serialize_with)]`.
-pub(crate) fn serialize<S: Serializer>(bytes: &[u8], serializer: S) -> Result<S::Ok, S::Error> {
+///
+/// # Errors
+/// Those of the serializer.
+pub fn serialize<S: Serializer>(bytes: &[u8], serializer: S) -> Result<S::Ok, S::Error> {
     serializer.serialize_str(&escape(bytes))
 }
 
@@ -59,9 +61,7 @@ fn is_plain(byte: u8) -> bool {
 
 fn push_hex(text: &mut String, bytes: &[u8]) {
     for byte in bytes {
-        let digits = [byte >> 4, byte & 15].map(|digit| HEX_DIGITS[usize::from(digit)]);
-        text.push_str("\\x");
-        text.extend(digits.map(char::from));
+        write!(text, "\\x{byte:02x}").expect("writing to a string cannot fail");
     }
 }
 
