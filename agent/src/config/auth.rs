@@ -221,6 +221,24 @@ mod tests {
     }
 
     #[test]
+    fn password_file_is_read_exactly_or_refused() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let read = |content: &[u8]| {
+            std::fs::write(file.path(), content).unwrap();
+            let password = RootPassword::new(String::new(), Some(file.path().into())).unwrap();
+            password.reread().map(|password| password.expose().to_owned())
+        };
+        let utf16 = |text: &str| Vec::from_iter(text.encode_utf16().flat_map(u16::to_le_bytes));
+        let marked = "\u{feff}pä ss \r\n";
+        assert_eq!(read(marked.as_bytes()).unwrap(), "pä ss ");
+        assert_eq!(read(&utf16(marked)).unwrap(), "pä ss ");
+        for not_text in [&b"p\xe4ss"[..], &utf16("pass")] {
+            let error = read(not_text).unwrap_err().to_string();
+            assert!(error.contains("save the file as UTF-8"), "{error}");
+        }
+    }
+
+    #[test]
     fn simple_token_ttl_comes_from_its_flag() {
         assert_eq!(parsed("simple"), Ok(TokenSettings::Simple { ttl: TTL }));
         assert_eq!(parsed("simple,ttl=5m"), parsed("simple"));

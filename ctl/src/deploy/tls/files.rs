@@ -93,3 +93,19 @@ pub fn failed(verb: &str, path: &Path, error: &io::Error) -> Failure {
     let cause = without_errno(&error.to_string());
     Failure::Other(format!("cannot {verb} {}: {cause}", path.display()))
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn settings_file_may_have_a_byte_order_mark() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let text = "\u{feff}hosts: [a]\r\n";
+        for content in [text.into(), Vec::from_iter(text.encode_utf16().flat_map(u16::to_le_bytes))]
+        {
+            std::fs::write(file.path(), content).unwrap();
+            assert_eq!(read_if_present(file.path()).unwrap().unwrap(), "hosts: [a]\r\n");
+        }
+    }
+}
