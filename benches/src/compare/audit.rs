@@ -1,7 +1,5 @@
 //! The cost of recording requests: server CPU per put and get with the audit log off and on.
 //!
-//! The counts for `quoratectl top` cannot be turned off. Their cost is the ratio to an `--earlier` build without them.
-//!
 //! The servers run at the same time, each under its own load. In turns, the machine's changing speed would hide a
 //! difference of a few percent.
 

@@ -35,7 +35,7 @@ pub struct PeriodCounts {
 }
 
 impl SheddingCounts {
-    /// Starts to count at the members' start. `None` if the server has no such metric, as etcd and releases before 0.5.
+    /// Starts to count at the members' start. `None` if the server has no such metric, as etcd.
     ///
     /// # Errors
     /// When a member does not serve its metrics.

@@ -145,7 +145,7 @@ fn count_shedding(
     let counts = SheddingCounts::of(cluster.all_endpoints())?;
     // Busy cores are there to check for shedding, and that check must not pass because nothing was counted.
     if kind == ServerKind::Ours && bench.options.busy_threads > 0 {
-        ensure!(counts.is_some(), "--busy-threads needs Quorate 0.5 or later as --ours");
+        ensure!(counts.is_some(), "--busy-threads needs Quorate as --ours");
     }
     Ok(counts)
 }

@@ -1,6 +1,6 @@
 //! Quorate's extension of the Status RPC (docs/design/formats/status.md).
 //!
-//! The field numbers are far above etcd's, so etcd and earlier releases ignore the request's fields and send none of the
+//! The field numbers are far above etcd's, so etcd ignores the request's fields and sends none of the
 //! response's. A member adds its fields only when asked, so other clients receive exactly etcd's message.
 
 use prost::Message;
@@ -47,7 +47,7 @@ pub struct FindingsRequest {
 /// The field that a [`FindingsRequest`] adds to a `StatusResponse`.
 #[derive(Clone, PartialEq, Message)]
 pub struct FindingsResponse {
-    /// Worst first. Empty from etcd and from releases before 0.5.
+    /// Worst first. Empty from etcd.
     #[prost(message, repeated, tag = "1101")]
     pub findings: Vec<ReportedFinding>,
 }
@@ -69,7 +69,7 @@ pub struct ReportedFinding {
 /// The fields that Quorate appends to a `StatusResponse`.
 #[derive(Clone, PartialEq, Message)]
 pub struct DetailsResponse {
-    /// `None` from etcd and from earlier releases.
+    /// `None` from etcd.
     #[prost(message, optional, tag = "1100")]
     pub details: Option<Details>,
 }
@@ -89,13 +89,13 @@ pub struct Details {
     /// The SHA-256 of `--initial-cluster-token`; empty if the flag is not set or the caller lacks the root role.
     #[prost(bytes = "vec", tag = "4")]
     pub token_sha256: Vec<u8>,
-    /// The member's Quorate version; empty from release 0.3.
+    /// The member's Quorate version.
     #[prost(string, tag = "5")]
     pub version: String,
-    /// The number of voters that the member wants the cluster to have; 0 if unknown, and from earlier releases.
+    /// The number of voters that the member wants the cluster to have; 0 if unknown.
     #[prost(uint32, tag = "6")]
     pub desired_size: u32,
-    /// The cluster's identity and ancestors, as in docs/design/formats/lineage.md; empty from releases before 0.6.
+    /// The cluster's identity and ancestors, as in docs/design/formats/lineage.md.
     #[prost(string, tag = "7")]
     pub lineage_json: String,
 }

@@ -1,7 +1,7 @@
 //! The Limits service: sets, removes and lists limits on prefixes and callers (docs/design/formats/limits.md).
 //!
 //! Every call needs the root role. Send [`LimitSetRequest`] and [`LimitRemoveRequest`] with [`Client::ask`], and use
-//! [`list`] to read all pages. etcd and releases before 0.5 respond with `Unimplemented`.
+//! [`list`] to read all pages. etcd responds with `Unimplemented`.
 
 use std::net::IpAddr;
 use std::time::Duration;
@@ -24,7 +24,7 @@ pub struct LimitSetRequest {
     pub values: LimitValues,
 }
 
-/// The limit is committed.
+/// The limit is committed. Tag 3 is reserved.
 #[derive(Clone, PartialEq, Message)]
 pub struct LimitSetResponse {
     /// The values that were replaced; `None` for a new limit.
@@ -33,9 +33,6 @@ pub struct LimitSetResponse {
     /// As [`LimitStatus::no_effect`].
     #[prost(string, tag = "2")]
     pub no_effect: String,
-    /// This was the only limit in the table, and the cluster cannot go back to release 0.5.
-    #[prost(bool, tag = "3")]
-    pub ends_rollback: bool,
 }
 
 /// Removes the limit of a target. A target without a limit is no error.
@@ -63,7 +60,7 @@ pub struct LimitListRequest {
     /// The last target of the previous page; `None` for the first page.
     #[prost(message, optional, tag = "2")]
     pub after: Option<TargetName>,
-    /// Asks for the usage on all members. Release 0.5 ignores this.
+    /// Asks for the usage on all members.
     #[prost(bool, tag = "3")]
     pub is_for_cluster: bool,
 }
@@ -202,9 +199,7 @@ impl LimitUsage {
     /// The name, the limit and the usage of each of the `values` that is set. For a report-only rate, the usage is the peak,
     /// which shows whether the limit would delay anything.
     pub fn against(self, values: LimitValues) -> impl Iterator<Item = (&'static str, u64, u64)> {
-        // Release 0.5 reports no peak.
-        let rate =
-            |average: u64, peak| if values.report_only { average.max(peak) } else { average };
+        let rate = |average: u64, peak| if values.report_only { peak } else { average };
         let all = [
             ("bytes", values.bytes, self.bytes),
             ("keys", values.keys, self.keys),

@@ -2,20 +2,11 @@
 
 use crate::printable::escape;
 
-/// Shown for releases 0.1 to 0.3, which report [`UNNUMBERED`] or no version.
-pub const BEFORE_0_4: &str = "0.3 or older";
-
-/// The version that releases 0.1 to 0.3 all carry.
-const UNNUMBERED: &str = "0.1.0";
-
 /// A longer version is cut off before it is escaped.
 const REPORTED_BYTES_MAX: usize = 32;
 
 /// The text to show for the version that a member reported; bounded, and safe in logs and terminals.
 pub fn shown(reported: &str) -> String {
-    if reported.is_empty() || reported == UNNUMBERED {
-        return BEFORE_0_4.to_owned();
-    }
     escape(&reported.as_bytes()[..reported.len().min(REPORTED_BYTES_MAX)]).into_owned()
 }
 
@@ -39,16 +30,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn releases_without_their_own_number_count_as_one_version() {
-        assert_eq!(["", "0.1.0", "0.4.0"].map(shown), [BEFORE_0_4, BEFORE_0_4, "0.4.0"]);
-        assert_eq!(notice(["", "0.1.0"].map(shown)), None);
-    }
-
-    #[test]
     fn notice_names_each_version_once() {
-        let expected =
-            "members run different Quorate versions (0.3 or older, 0.4.0): finish the upgrade";
-        assert_eq!(notice(["0.4.0", "0.1.0", "0.4.0"].map(shown)).as_deref(), Some(expected));
+        let expected = "members run different Quorate versions (0.6.0, 0.7.0): finish the upgrade";
+        assert_eq!(notice(["0.7.0", "0.6.0", "0.7.0"].map(shown)).as_deref(), Some(expected));
+        assert_eq!(notice(["0.7.0", "0.7.0"].map(shown)), None);
     }
 
     #[test]

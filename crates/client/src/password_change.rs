@@ -1,7 +1,7 @@
 //! Quorate's extension of the UserChangePassword RPC (docs/design/formats/status.md).
 //!
 //! As in etcd, the call succeeds without effect for a user that was added with `--no-password`. A member tells a client
-//! that asks; etcd and earlier releases ignore the request's extra field.
+//! that asks; etcd ignores the request's extra field.
 
 use api::etcdserverpb::ResponseHeader;
 use prost::Message;
@@ -32,7 +32,7 @@ pub struct PasswordChangeResponse {
     /// etcd's only field.
     #[prost(message, optional, tag = "1")]
     pub header: Option<ResponseHeader>,
-    /// False for a user without a password. `None` unless requested, and from etcd and earlier releases.
+    /// False for a user without a password. `None` unless requested, and from etcd.
     #[prost(bool, optional, tag = "1100")]
     pub has_effect: Option<bool>,
 }

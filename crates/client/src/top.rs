@@ -34,7 +34,7 @@ pub struct TopResponse {
     /// v2 clients and prefixes were left out, because the caller lacks the v2 root role.
     #[prost(bool, tag = "5")]
     pub is_v2_withheld: bool,
-    /// The busiest combinations of operation, client and prefix, in no order; none from earlier releases.
+    /// The busiest combinations of operation, client and prefix, in no order.
     #[prost(message, repeated, tag = "6")]
     pub operations: Vec<OperationLoad>,
 }
@@ -150,7 +150,7 @@ pub struct Load {
     /// Watches that are open now.
     #[prost(uint64, tag = "6")]
     pub watches: u64,
-    /// Requests that waited in the fair queue or for a rate limit; 0 from earlier releases.
+    /// Requests that waited in the fair queue or for a rate limit.
     #[prost(uint64, tag = "7")]
     pub slowed: u64,
 }

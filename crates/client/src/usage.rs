@@ -69,7 +69,7 @@ pub struct UsageResponse {
     #[prost(bool, tag = "6")]
     pub is_partial: bool,
     /// The keys without a further `/`-separated level, which are in none of the prefixes. Its name is empty. `None`
-    /// for depth 0, and from earlier releases.
+    /// for depth 0.
     #[prost(message, optional, tag = "7")]
     pub unprefixed: Option<Usage>,
 }
@@ -125,33 +125,6 @@ impl Usage {
 }
 
 impl UsageResponse {
-    /// Derives `unprefixed` for the response of an earlier release, unless the limit has left out a prefix. The request's
-    /// depth must not have been 0.
-    pub fn infer_unprefixed(&mut self) {
-        if self.unprefixed.is_some() || self.prefixes_omitted > 0 {
-            return;
-        }
-        let is_outermost = |prefix: &&Usage| {
-            !self
-                .prefixes
-                .iter()
-                .any(|it| prefix.name.starts_with(&it.name) && it.name != prefix.name)
-        };
-        let outermost: Vec<_> = self.prefixes.iter().filter(is_outermost).collect();
-        let rest = |count: fn(&Usage) -> u64| {
-            outermost.iter().fold(count(&self.total), |rest, it| rest.saturating_sub(count(it)))
-        };
-        self.unprefixed = Some(Usage {
-            keys: rest(|it| it.keys),
-            live_bytes: rest(|it| it.live_bytes),
-            history_bytes: rest(|it| it.history_bytes),
-            leased_keys: rest(|it| it.leased_keys),
-            revisions: rest(|it| it.revisions),
-            writes: rest(|it| it.writes),
-            ..Usage::default()
-        });
-    }
-
     /// The listed prefix with the most history outside of any other listed prefix, and the bytes of that history.
     pub fn most_history(&self) -> Option<(&[u8], u64)> {
         self.disjoint_prefixes(|usage| usage.history_bytes).first().copied()
@@ -215,15 +188,12 @@ mod tests {
     }
 
     #[test]
-    fn keys_in_no_prefix_are_inferred_from_a_complete_list_and_named() {
+    fn keys_in_no_prefix_are_named() {
         let usage =
             |name: &str, live_bytes| Usage { name: name.into(), live_bytes, ..Usage::default() };
         let prefixes = vec![usage("/a/", 30), usage("/a/b/", 30)];
-        let mut response = UsageResponse { total: usage("", 100), prefixes, ..Default::default() };
-        let mut limited = UsageResponse { prefixes_omitted: 1, ..response.clone() };
-        limited.infer_unprefixed();
-        assert_eq!(limited.unprefixed, None);
-        response.infer_unprefixed();
+        let response =
+            UsageResponse { prefixes, unprefixed: Some(usage("", 70)), ..Default::default() };
         let expected = [(NO_PREFIX.as_bytes(), false, 70), (&b"/a/b/"[..], false, 30)];
         assert_eq!(largest_prefixes(&response, &UsageResponse::default()), expected);
     }

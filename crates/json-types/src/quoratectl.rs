@@ -29,7 +29,7 @@ pub struct Backup {
     /// Whether restoring the backup needs a private key.
     #[serde(default)]
     pub encrypted: bool,
-    /// The identity and ancestors of the backed-up cluster. Only `backup list` of release 0.6 and later reports them.
+    /// The identity and ancestors of the backed-up cluster. Only `backup list` reports them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lineage: Option<lineage::Ancestry>,
     /// What the command that created or restored the backup has left out.
@@ -199,7 +199,7 @@ pub struct SnapshotStatus {
 pub struct RestoreWarnings {
     /// What the restore has left out.
     pub warnings: Vec<String>,
-    /// Only if the WAL of an etcd data directory was restored. Missing before release 0.5.
+    /// Only if the WAL of an etcd data directory was restored.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub etcd_log: Option<EtcdLogEnd>,
 }

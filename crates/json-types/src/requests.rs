@@ -1,7 +1,7 @@
 //! The request bodies of the admin API.
 //!
 //! A member rejects a request with an unknown field. Omit a new field while it has its default value, so that members
-//! of older releases still accept the request.
+//! of the previous release still accept the request.
 
 use serde::{Deserialize, Serialize};
 

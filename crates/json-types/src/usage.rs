@@ -19,7 +19,7 @@ pub struct UsageReport {
     /// The caller's permissions cover only a part of the requested prefix.
     pub is_partial: bool,
     /// The keys without a further `/`-separated level, which are in none of the prefixes. Its name is empty. `None`
-    /// for depth 0, and from earlier releases.
+    /// for depth 0.
     pub unprefixed: Option<UsageRow>,
 }
 

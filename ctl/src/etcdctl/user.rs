@@ -181,7 +181,7 @@ impl Passwd {
     }
 }
 
-/// Finds out by a login what etcd and earlier releases do not report. False while authentication is off.
+/// Finds out by a login what etcd does not report. False while authentication is off.
 async fn is_passwordless(session: &Session, change: &PasswordChangeRequest) -> bool {
     let login =
         AuthenticateRequest { name: change.name.clone(), password: change.password.clone() };

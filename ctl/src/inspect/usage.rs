@@ -3,7 +3,6 @@
 use std::ffi::OsString;
 use std::os::unix::ffi::OsStringExt;
 
-use api::etcdserverpb::MemberListRequest;
 use api::limits::LimitTarget;
 use api::v2_backup::V2Query;
 use clap::{Args, value_parser};
@@ -18,13 +17,12 @@ use serde::Serialize;
 
 use crate::model::failure::{Failure, is_unsupported};
 use crate::output::Align::{Left, Right};
-use crate::output::{Column, Format, REPORT, columns, complain, limits, size};
+use crate::output::{Column, Format, REPORT, columns, limits, size};
 use crate::session::Session;
 use crate::session::context::Context;
-use crate::session::target::Target;
 
 const UNSUPPORTED: &str =
-    "this endpoint does not support usage: it is etcd or an earlier release of Quorate";
+    "this endpoint does not support usage: it is etcd; set --endpoints to Quorate";
 
 const PREFIX_COLUMNS: [Column; 6] = [
     ("TOTAL", Right),
@@ -68,13 +66,12 @@ impl Usage {
         context.printer.takes(REPORT)?;
         let target = context.target().await?;
         let session = target.open().await?;
-        let mut response = match self.ask(&session).await {
-            Err(error) if is_unsupported(&error) => self.ask_others(&target, &session).await?,
+        let response = match self.ask(&session).await {
+            Err(error) if is_unsupported(&error) => {
+                return Err(Failure::Feature(UNSUPPORTED.to_owned()));
+            }
             answer => answer?,
         };
-        if self.depth > 0 {
-            response.infer_unprefixed();
-        }
         // Other calls would take the v2 login, which this session now sends, for an invalid token.
         let session = if self.v2 { target.open().await? } else { session };
         // A user who cannot read all keys is not root, and asking would put a denied request into the audit log.
@@ -113,37 +110,6 @@ impl Usage {
             return Ok(session.ask(&UsageV2Request { query }).await?.message);
         }
         Ok(session.ask(&query).await?.message)
-    }
-
-    /// Every member has all keys, so during an upgrade any upgraded one can answer. Tries each endpoint, and then each
-    /// member that `session` lists.
-    async fn ask_others(
-        &self,
-        target: &Target,
-        session: &Session,
-    ) -> Result<UsageResponse, Failure> {
-        let listed = session.ask(&MemberListRequest { linearizable: false }).await;
-        let members = listed.map(|answer| answer.message.members).unwrap_or_default();
-        let advertised = members.into_iter().filter_map(|it| it.client_ur_ls.into_iter().next());
-        let advertised = advertised.filter(|url| !target.endpoints.contains(url));
-        // A single endpoint has been asked already.
-        let endpoints: &[String] = if target.endpoints.len() > 1 { &target.endpoints } else { &[] };
-        for url in endpoints.iter().cloned().chain(advertised) {
-            let Ok(session) = target.at(&url).open().await else { continue };
-            match self.ask(&session).await {
-                Ok(response) => {
-                    complain(&format!("{UNSUPPORTED}; asked {} instead", escape(url.as_bytes())))?;
-                    return Ok(response);
-                }
-                Err(error @ CallError::Status { .. }) if !is_unsupported(&error) => {
-                    return Err(error.into());
-                }
-                Err(_) => {}
-            }
-        }
-        Err(Failure::Feature(format!(
-            "{UNSUPPORTED}, and no upgraded member is reachable; upgrade a member, or set --endpoints to one"
-        )))
     }
 }
 

@@ -125,7 +125,7 @@ impl From<SetupError> for Failure {
     }
 }
 
-/// Whether the server does not know the method, as etcd and earlier releases do not know the Diagnostics service.
+/// Whether the server does not know the method, as etcd does not know the Diagnostics service.
 pub fn is_unsupported(error: &CallError) -> bool {
     const UNIMPLEMENTED: u32 = 12;
     matches!(error, CallError::Status { code: UNIMPLEMENTED, .. })

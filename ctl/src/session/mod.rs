@@ -110,7 +110,7 @@ impl Session {
     }
 
     /// The limits that are nearly reached or exceeded, as an addition to another report. Empty after any error, so
-    /// that the report also works without the root role and with an earlier release.
+    /// that the report also works without the root role and with etcd.
     pub async fn near_limits(&self, v2_login: V2Query, is_for_cluster: bool) -> Vec<LimitStatus> {
         let request = LimitListRequest { v2_login, after: None, is_for_cluster };
         let mut limits = self.limits(request).await.unwrap_or_default().limits;

@@ -193,8 +193,7 @@ fn canonical(endpoint: &str) -> String {
     }
 }
 
-/// Accepts `[a,b]` as `a,b`: etcdctl's help prints its default that way, early releases accepted it, and guides still
-/// use it.
+/// Accepts `[a,b]` as `a,b`: etcdctl's help prints its default that way, and guides use it.
 fn without_brackets(endpoints: &[String]) -> Vec<String> {
     let list = endpoints.join(",");
     let is_address = |inner: &str| {

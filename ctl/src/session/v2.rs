@@ -7,7 +7,7 @@ use bytes::Bytes;
 use client::percent::encoded;
 use client::v2::etcd_index;
 use client::{CallError, Credentials, SetupError, http1};
-use http::header::{AUTHORIZATION, CONNECTION, CONTENT_TYPE};
+use http::header::{AUTHORIZATION, CONTENT_TYPE};
 use http::{HeaderValue, Method, StatusCode};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
@@ -27,9 +27,6 @@ const SMALL_BODY_BYTES_MAX: usize = 16 << 20;
 
 /// Longest path and query that the HTTP library takes.
 const TARGET_BYTES_MAX: usize = 65_534;
-
-/// How long an endpoint may take to report that it is ready for a write.
-const READINESS_WAIT_MAX: Duration = Duration::from_secs(1);
 
 /// The path below which the keys are.
 pub const KEYS: &str = "/v2/keys";
@@ -240,9 +237,6 @@ impl Connection {
     }
 
     async fn send_to_any(&mut self, request: &Request) -> Result<Reply, RequestError> {
-        if request.method != Method::GET && self.endpoints.len() > 1 {
-            self.prefer_ready_endpoint().await;
-        }
         let mut causes = Vec::new();
         // An endpoint that refuses in favor of the untried ones is queued again.
         let mut queue = VecDeque::from(self.endpoints.clone());
@@ -268,25 +262,6 @@ impl Connection {
             }
         }
         Err(RequestError::Unavailable(causes))
-    }
-
-    /// Moves the first ready endpoint to the front, and keeps the order if there is none. A member of 0.5 that sheds its
-    /// clients closes the connection of a write, which looks like a lost response, so the write could not be repeated elsewhere.
-    async fn prefer_ready_endpoint(&mut self) {
-        for _ in 0..self.endpoints.len() {
-            if within(READINESS_WAIT_MAX, self.is_ready(&self.endpoints[0])).await == Some(true) {
-                return;
-            }
-            self.endpoints.rotate_left(1);
-        }
-    }
-
-    /// Any status but 503 counts as ready: old releases of etcd lack the page.
-    async fn is_ready(&self, url: &str) -> bool {
-        let Ok(connection) = self.connect(url).await else { return false };
-        let request = http::Request::get("/readyz").body(Bytes::new()).expect("a constant path");
-        let response = connection.send(request).await;
-        response.is_ok_and(|response| response.status != StatusCode::SERVICE_UNAVAILABLE)
     }
 
     async fn send_to(
@@ -332,12 +307,7 @@ impl Connection {
         if !request.body.is_empty() {
             builder = builder.header(CONTENT_TYPE, request.content_type);
         }
-        if has_alternative {
-            builder = builder.header(HAS_ALTERNATIVE, "true");
-        } else {
-            // With this header, a member of 0.5 that sheds its clients responds instead of closing the connection.
-            builder = builder.header(CONNECTION, "close");
-        }
+        builder = builder.header(HAS_ALTERNATIVE, has_alternative.to_string());
         if let Some(authorization) = &self.authorization {
             builder = builder.header(AUTHORIZATION, authorization);
         }
@@ -411,13 +381,11 @@ mod tests {
             for mut stream in listener.incoming().map_while(Result::ok) {
                 let lines = BufReader::new(&stream).lines().map_while(Result::ok);
                 let head: String = lines.take_while(|line| !line.is_empty()).collect();
-                let is_probe = head.starts_with("GET /readyz");
                 let is_refused = is_shedding && head.contains("quorate-has-alternative: true");
                 let response = if is_refused {
                     "HTTP/1.1 503 -\r\nquorate-refused: true\r\n\r\n".to_owned()
                 } else {
-                    let status = if is_shedding && is_probe { 503 } else { 200 };
-                    format!("HTTP/1.1 {status} -\r\nx-etcd-index: {index}\r\n\r\n")
+                    format!("HTTP/1.1 200 -\r\nx-etcd-index: {index}\r\n\r\n")
                 };
                 let _ = stream.write_all(response.as_bytes());
             }

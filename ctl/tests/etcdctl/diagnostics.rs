@@ -7,7 +7,6 @@ use quorate_tests::{Cluster, ClusterConfig, Port, Server, Suite, WebRequest, eve
 use serde_json::Value;
 
 use crate::etcdctl::fixture::QUORATECTL;
-use crate::etcdctl::older_member;
 
 pub fn add(suite: &mut Suite) {
     suite.on_ours(
@@ -16,7 +15,6 @@ pub fn add(suite: &mut Suite) {
         three_clients,
     );
     suite.on_ours("diagnostics::nospace_advice_names_the_largest_prefixes", None, nospace);
-    suite.on_ours("diagnostics::older_members_are_named_and_the_rest_is_shown", None, mixed);
     suite.on_ours("diagnostics::status_reports_endpoints_of_different_clusters", None, split);
     suite.on_ours(
         "diagnostics::status_finds_a_member_that_has_no_client_url_yet",
@@ -171,53 +169,6 @@ async fn nospace(server: Server) {
     );
 }
 
-/// Two of three members lack the calls: one answers `Unimplemented`, and one 404.
-async fn mixed(server: Server) {
-    let config = ClusterConfig::of(3).flag("--quota-backend-bytes=100000");
-    let mut cluster = Cluster::prepare(&server, config);
-    let older = [(0, StatusCode::OK), (1, StatusCode::NOT_FOUND)].map(|(number, status)| {
-        let member = &mut cluster.members[number];
-        let url = older_member::front(member.client_address(), status);
-        member.flags_mut().extra.push(format!("--advertise-client-urls={url}"));
-        url
-    });
-    cluster.members.iter_mut().for_each(quorate_tests::Member::start);
-    cluster.all_ready().await;
-    run(&cluster, 2, &format!("put /app/key {}", "v".repeat(96_000)));
-    assert!(!attempt(&cluster, 2, &format!("put full {}", "v".repeat(60_000))).status.success());
-    let texts = |endpoints: &str, line: &str| {
-        let Output { status, stdout, stderr } = attempt_at(&cluster, endpoints, line);
-        (status.code(), String::from_utf8(stdout).unwrap(), String::from_utf8(stderr).unwrap())
-    };
-    for endpoint in &older {
-        let (code, top, _) = texts(endpoint, "top --once");
-        assert!(
-            code == Some(1) && top.contains("1 of 3 members") && top.contains("/app/"),
-            "{top}"
-        );
-        assert_eq!(
-            top.matches("does not support top: it is etcd or an earlier").count(),
-            2,
-            "{top}"
-        );
-
-        let (code, usage, note) = texts(endpoint, "usage");
-        assert!(code == Some(0) && usage.contains("/app/key"), "{usage}{note}");
-        let instead = format!(
-            "earlier release of Quorate; asked {} instead",
-            cluster.members[2].client_url()
-        );
-        assert!(note.contains(&instead), "{note}");
-
-        assert_eq!(texts(endpoint, "limit list").0, Some(4));
-
-        let status = texts(endpoint, "status").1;
-        assert!(status.contains("the largest prefixes are /app/"), "{status}");
-    }
-    assert_eq!(texts(&older.join(","), "usage --v2").0, Some(0));
-    assert_eq!(texts(&older.join(","), "top --once --endpoints-only").0, Some(4));
-}
-
 async fn unsupported(server: Server) {
     let cluster = Cluster::start(&server, ClusterConfig::of(1)).await;
     for line in [
@@ -231,7 +182,7 @@ async fn unsupported(server: Server) {
         let output = attempt(&cluster, 0, line);
         let error = String::from_utf8_lossy(&output.stderr);
         assert!(
-            output.status.code() == Some(4) && error.contains("it is etcd or an earlier release"),
+            output.status.code() == Some(4) && error.contains("it is etcd; set --endpoints"),
             "{line}: {error}"
         );
     }

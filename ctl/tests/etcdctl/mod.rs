@@ -11,7 +11,6 @@ mod fixture;
 mod input;
 mod limits;
 mod lines;
-mod older_member;
 mod running;
 mod streams;
 mod surface;

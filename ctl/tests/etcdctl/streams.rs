@@ -150,8 +150,8 @@ fn a_watched_status_follows_the_cluster() {
 fn progress_is_shown_on_a_terminal_and_not_in_a_pipe() {
     let fixture = Fixture::start();
     // The server is etcd, so the note about v2 is all that stderr has.
-    let piped = "note: v2 keys and v2 users, if there are any, are not included: etcd and earlier \
-                 releases of Quorate leave them out of snapshots\ns.db\n";
+    let piped = "note: v2 keys and v2 users, if there are any, are not included: etcd \
+                 leaves them out of snapshots\ns.db\n";
     expect(&fixture, "ctl snapshot save s.db 2>&1 >/dev/null; ls s.db", piped);
     let line = r#"unset NO_COLOR; TERM=xterm script -qec '"$CTL" snapshot save t.db' /dev/null"#;
     let output = fixture.run(line);

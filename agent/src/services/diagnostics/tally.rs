@@ -232,9 +232,11 @@ mod tests {
         ) {
             let response = tally(&keys, &prefix, depth, LIMIT_MAX);
             if depth > 0 {
-                let mut inferred = UsageResponse { unprefixed: None, ..response.clone() };
-                inferred.infer_unprefixed();
-                prop_assert_eq!(&inferred, &response);
+                let is_unprefixed = |key: &str| {
+                    key.starts_with(&prefix) && sizes(&response.prefixes).iter().all(|(name, _)| !key.starts_with(name))
+                };
+                let expected: u64 = keys.iter().filter(|(key, _)| is_unprefixed(key)).map(|(_, bytes)| bytes).sum();
+                prop_assert_eq!(response.unprefixed.as_ref().map(|rest| rest.bytes()), Some(expected));
             }
             for (name, bytes) in sizes(&response.prefixes).into_iter().chain([(&*prefix, response.total.bytes())]) {
                 let below = keys.iter().filter(|(key, _)| key.starts_with(name));

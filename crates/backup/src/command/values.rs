@@ -46,8 +46,7 @@ pub fn integer<T: TryFrom<i128>>(text: &str) -> Result<T, ParseError> {
         Some(("0x", digits)) => (digits, 16),
         Some(("0o", digits)) => (digits, 8),
         Some(("0b", digits)) => (digits, 2),
-        // Go rejects `08`. Earlier releases read it as decimal.
-        _ if literal.starts_with('0') && !literal.contains(['8', '9']) => (literal.as_str(), 8),
+        _ if literal.starts_with('0') => (literal.as_str(), 8),
         _ => (literal.as_str(), 10),
     };
     if digits.is_empty() || !digits.chars().all(|digit| digit.is_digit(base)) {
@@ -69,7 +68,8 @@ mod tests {
         }
         assert_eq!(integer::<i64>("-9223372036854775808"), Ok(i64::MIN));
         assert_eq!(integer::<u64>("0"), Ok(0));
-        for text in ["", "-", "0x", "--1", "0x-1", "1e3", "1.0", " 1", "-1", "18446744073709551616"]
+        for text in
+            ["", "-", "08", "0x", "--1", "0x-1", "1e3", "1.0", " 1", "-1", "18446744073709551616"]
         {
             assert!(integer::<u64>(text).is_err(), "{text}");
         }

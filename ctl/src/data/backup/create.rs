@@ -127,7 +127,7 @@ impl Job {
             ));
         }
         let mut created = entry.description();
-        // Against etcd and earlier releases, the object stays equal to that of `backup list`.
+        // Against etcd, the object stays equal to that of `backup list`.
         if let Some(gap @ backup::V2Gap::Withheld) = v2_gap {
             created.warnings.push(gap.missing().to_owned());
         }

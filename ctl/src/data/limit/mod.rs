@@ -21,8 +21,8 @@ use crate::session::context::Context;
 
 const FORMATS: &[Format] = &[Format::Simple, Format::Json, Format::Table];
 
-const UNSUPPORTED: &str = "this endpoint does not support limits: it is etcd or an earlier release of Quorate; \
-                           upgrade all members";
+const UNSUPPORTED: &str =
+    "this endpoint does not support limits: it is etcd; set --endpoints to Quorate";
 
 /// The subcommands of `limit`.
 #[derive(Subcommand, Debug)]
@@ -30,8 +30,7 @@ pub enum LimitCommand {
     /// Set or change the limit of a prefix, a user or an address
     ///
     /// For example: limit set prefix /app/ --bytes 500MB, or limit set user app --calls-per-second 200. A flag that is
-    /// omitted keeps its current value. The value none removes one value, as in --keys none. The first change of a
-    /// limit with this release ends the rollback to 0.5.
+    /// omitted keeps its current value. The value none removes one value, as in --keys none.
     Set {
         #[command(flatten)]
         target: TargetArgs,
@@ -44,8 +43,6 @@ pub enum LimitCommand {
     /// of the busiest member; for a report-only rate, it is the peak.
     List,
     /// Remove the limit of a prefix, a user or an address
-    ///
-    /// The first change of a limit with this release ends the rollback to 0.5.
     Remove {
         #[command(flatten)]
         target: TargetArgs,
@@ -78,11 +75,8 @@ async fn set(
         }
         _ => wrong(error.to_string()),
     })?;
-    let LimitSetResponse { previous, no_effect, ends_rollback } =
+    let LimitSetResponse { previous, no_effect } =
         session.ask(&LimitSetRequest::from(&limit)).await.map_err(failure)?.message;
-    if ends_rollback {
-        warn("with this limit, the members cannot be rolled back to release 0.5");
-    }
     if !no_effect.is_empty() {
         warn(&format!("the limit has no effect: {no_effect}"));
     }

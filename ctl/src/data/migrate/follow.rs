@@ -77,7 +77,6 @@ impl<'a> Migration<'a> {
         }
         let source = &ClusterClient::open(SOURCE, from).await?;
         check_distinct(source, target).await?;
-        limits::remove_if_enforced(target).await?;
         let mut position = verify::position(source, target).await?;
         if self.marker.claim(target).await? {
             sleep(TAKEOVER).await;
@@ -85,8 +84,6 @@ impl<'a> Migration<'a> {
                 position = verify::position(source, target).await?;
             }
         }
-        // A target that was not started from this command's snapshot has the marker only now.
-        limits::remove_if_enforced(target).await?;
         say(&format!(
             "the target matches the source at revision {position}; replaying from there"
         ))?;
@@ -183,7 +180,6 @@ impl<'a> Migration<'a> {
             return Ok(false);
         }
         if has_source_changed {
-            limits::remove_if_enforced(target).await?;
             return Ok(false);
         }
         self.marker.release(target).await?;

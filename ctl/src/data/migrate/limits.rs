@@ -1,11 +1,10 @@
 //! Gives the target the source's limits. A member enforces none while its cluster has the marker role, so they need not
-//! be kept off the target meanwhile, unless it runs release 0.5.
+//! be kept off the target meanwhile.
 
 use api::Error;
 use api::etcdserverpb::{AuthRoleAddRequest, AuthRoleDeleteRequest, AuthRoleListRequest};
 use api::limits::{Limit, TABLE_GENERATION};
-use client::MIGRATION_ROLE;
-use client::limits::{LimitListRequest, LimitListResponse, LimitRemoveRequest, LimitSetRequest};
+use client::limits::{LimitListRequest, LimitRemoveRequest, LimitSetRequest};
 
 use super::side::{AttemptError, ClusterClient};
 use crate::model::failure::is_unsupported;
@@ -13,20 +12,6 @@ use crate::model::failure::is_unsupported;
 /// Whether the role with this name stores a limit.
 pub fn is_limit(role: &str) -> bool {
     Limit::from_role_name(role).is_ok()
-}
-
-/// Removes the limits of a marked target that enforces them all the same, because they could refuse the replay.
-pub async fn remove_if_enforced(target: &ClusterClient) -> Result<(), AttemptError> {
-    let Some(listed) = list(target).await? else { return Ok(()) };
-    if listed.limits.iter().all(|limit| !limit.no_effect.is_empty()) {
-        return Ok(());
-    }
-    // Read second: a cluster that has lost its marker since enforces its limits rightly.
-    let roles = target.ask(&AuthRoleListRequest {}).await?.roles;
-    if roles.iter().any(|role| role == MIGRATION_ROLE) {
-        copy_roles(&[], target).await?;
-    }
-    Ok(())
 }
 
 /// Changes only what differs, so a second run takes nothing away from the first.
@@ -47,7 +32,7 @@ pub async fn copy(source: &ClusterClient, target: &ClusterClient) -> Result<(), 
     Ok(())
 }
 
-/// etcd and release 0.5 keep limits as roles.
+/// etcd keeps limits as roles.
 async fn copy_roles(wanted: &[String], target: &ClusterClient) -> Result<(), AttemptError> {
     let present = limit_roles(target).await?;
     for name in wanted.iter().filter(|name| !present.contains(name)).cloned() {
@@ -65,14 +50,10 @@ async fn limit_roles(cluster: &ClusterClient) -> Result<Vec<String>, AttemptErro
     Ok(roles)
 }
 
-/// `None` for etcd, and for releases without limits.
+/// `None` for etcd.
 async fn in_force(cluster: &ClusterClient) -> Result<Option<Vec<Limit>>, AttemptError> {
-    Ok(list(cluster).await?.map(|listed| listed.to_limits()))
-}
-
-async fn list(cluster: &ClusterClient) -> Result<Option<LimitListResponse>, AttemptError> {
     match cluster.session.limits(LimitListRequest::default()).await {
-        Ok(listed) => Ok(Some(listed)),
+        Ok(listed) => Ok(Some(listed.to_limits())),
         Err(error) if is_unsupported(&error) => Ok(None),
         Err(error) => Err(cluster.stop(&error)),
     }

@@ -10,7 +10,7 @@ use super::remote::admin::{MemberList, Status};
 use super::revocations::{self, lacks_revocation};
 use super::settings::{self, Start};
 use super::survey::{Report, Survey};
-use super::{situation, state};
+use super::{situation, state, window};
 use crate::data::backup::check_run_flags;
 use crate::deploy::tls::host_files::yaml;
 use crate::deploy::tls::{ca_directory, own_ca};
@@ -61,7 +61,7 @@ pub async fn check_hosts(
     if let (Some(report), Some(package)) = (lacking, &mut deployment.package) {
         package.fields = Some(report.remote.inspect_package(&package.path).await?);
     }
-    Ok(())
+    window::check(deployment, survey)
 }
 
 /// One line for each host of the file that does not respond.
@@ -202,7 +202,7 @@ pub fn check_clock(report: &Report) -> Result<(), Failure> {
 }
 
 /// An older copy of the certificate directory would let a revoked certificate in again. It cannot take over a revocation
-/// that the hosts' record lacks, such as one of a release before 0.6.
+/// that the hosts' record lacks.
 pub fn check_revocations(deployment: &Deployment, report: &Report) -> Result<(), Failure> {
     if report.is_ours
         && lacks_revocation(

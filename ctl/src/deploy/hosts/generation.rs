@@ -92,7 +92,7 @@ fn check_freshness(deployment: &Deployment, survey: &Survey) -> Result<(), Failu
     }
 }
 
-/// Release 0.4 kept no record, but its rotation shows in the hosts' bundles.
+/// On hosts without a record, a rotation from another copy of this directory shows in the bundles.
 fn check_cas(deployment: &Deployment, survey: &Survey) -> Result<(), Failure> {
     if deployment.state.rotation.is_some() || deployment.options.discards_host_edits {
         return Ok(());

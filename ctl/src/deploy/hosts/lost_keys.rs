@@ -98,7 +98,7 @@ fn is_set_up(report: &Report) -> bool {
     report.facts.files.checksums.contains_key("tls/peer.key")
 }
 
-/// Completes the hosts from the record, or from the member list of a release that kept none.
+/// Completes the hosts from the record, or from the member list if the hosts have none.
 async fn find_hosts(deployment: &mut Deployment) -> Result<Survey, Failure> {
     let given = Survey::take(deployment).await?;
     deployment.record = generation::newest(given.wanted()).cloned();

@@ -49,6 +49,7 @@ mod summary;
 mod survey;
 mod up;
 mod waits;
+mod window;
 
 use std::path::PathBuf;
 use std::time::Duration;

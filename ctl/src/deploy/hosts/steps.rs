@@ -112,11 +112,7 @@ impl<'a> Executor<'a> {
     }
 
     async fn restart(&mut self, report: &Report) -> Result<(), Failure> {
-        if stages_package(self.deployment, report) {
-            // The package of release 0.4 restarts the member by itself.
-            self.await_spare_vote(report.host()).await?;
-            self.install(report).await?;
-        }
+        self.install(report).await?;
         self.await_spare_vote(report.host()).await?;
         self.start(report, Start::Join).await
     }

@@ -56,7 +56,8 @@ fn view<'a>(own: Option<&'a Observed>, all: &'a [Observed]) -> Option<&'a Status
     own.into_iter().chain(all).find_map(|observed| observed.member.serving())
 }
 
-/// Combines the voter's own status with its entry in a peer's: either may be of a release that reports no impairments.
+/// Combines the voter's own status with its entry in a peer's: a voter that has just become impaired may be missing
+/// from either.
 fn voter_state(voter: &ListedMember, all: &[Observed]) -> VoterState {
     let mut impairments = voter.impairments.clone();
     let Some(observed) = all.iter().find(|observed| voter.is_at(&observed.host.member)) else {

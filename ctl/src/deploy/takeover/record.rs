@@ -43,7 +43,7 @@ pub struct Record {
     pub step: Step,
     /// `Shrink` has never begun, so applying the former chart is enough to turn back.
     can_cancel: bool,
-    /// `Hold` has never begun. Release 0.4 did not record this.
+    /// `Hold` has never begun. False in a record that lacks the field.
     #[serde(default)]
     is_untouched: bool,
     /// Pod 0 is the only member. It may be unable to start, so no step before `Switch` needs its response.

@@ -114,7 +114,7 @@ impl Tls {
     pub async fn run(self, context: &mut Context) -> Result<(), Failure> {
         let new_directory = self.new_directory();
         self.execute(context)?;
-        // Only a warning: these commands have no --yes, and scripts written for earlier releases must keep working.
+        // Only a warning: these commands have no --yes, and scripts that call them must keep working.
         if let Some(directory) = new_directory
             && let Some(warning) = ignored_keys::warning(&directory).await
         {

@@ -567,29 +567,29 @@ mod tests {
         assert!(advice[1].contains("different cluster IDs (a: m1; b: m2; c: m3)"), "{advice:?}");
     }
 
-    /// Three members of `version`, of which the client reaches only the first, through a tunnel.
-    fn tunnelled(version: &str, findings: &[(&str, u64)]) -> ClusterStatus {
+    /// Three members, of which the client reaches only the first, through a tunnel.
+    fn tunnelled(findings: &[(&str, u64)]) -> ClusterStatus {
         let silent = || Some(Err(timeout_after("timed out")));
         let mut cluster = reporting(findings, silent());
         cluster.members[1] = seen(2, silent());
         cluster.members[0].is_forwarded = true;
-        cluster.members[0].details =
-            Some(Details { version: version.to_owned(), ..Details::default() });
+        cluster.members[0].details = Some(Details::default());
         cluster
     }
 
     #[test]
     fn member_behind_a_tunnel_is_believed_about_its_peers() {
-        assert_eq!(advise(&tunnelled("0.5.0", &[]), 0), Vec::<String>::new());
-        let advice = advise(&tunnelled("0.5.0", &[("unreachable_voter", 3)]), 0);
+        assert_eq!(advise(&tunnelled(&[]), 0), Vec::<String>::new());
+        let advice = advise(&tunnelled(&[("unreachable_voter", 3)]), 0);
         assert!(advice.len() == 1 && advice[0].starts_with("m3 is unreachable"), "{advice:?}");
-        let alone = tunnelled("0.5.0", &[("unreachable_voter", 2), ("unreachable_voter", 3)]);
+        let alone = tunnelled(&[("unreachable_voter", 2), ("unreachable_voter", 3)]);
         assert!(advise(&alone, 0)[0].starts_with("no quorum: 1 of 3 voters reachable through"));
     }
 
     #[test]
-    fn earlier_release_proves_a_quorum_but_not_that_each_member_runs() {
-        let cluster = ClusterStatus { has_hidden_quorum: true, ..tunnelled("0.4.0", &[]) };
+    fn etcd_proves_a_quorum_but_not_that_each_member_runs() {
+        let mut cluster = ClusterStatus { has_hidden_quorum: true, ..tunnelled(&[]) };
+        (cluster.members[0].details, cluster.members[0].findings) = (None, None);
         let advice = advise(&cluster, 0);
         assert_eq!(advice.len(), 2, "{advice:?}");
         assert!(advice.iter().all(|line| line.starts_with("cannot tell from here")), "{advice:?}");
@@ -597,7 +597,7 @@ mod tests {
 
     #[test]
     fn firewall_before_some_client_urls_is_no_quorum_loss() {
-        let mut cluster = tunnelled("0.5.0", &[]);
+        let mut cluster = tunnelled(&[]);
         cluster.members[0].is_forwarded = false;
         let advice = advise(&cluster, 0);
         assert_eq!(advice.len(), 2, "{advice:?}");

@@ -57,15 +57,5 @@ fn view_of(peer: &MemberStatus, subject: &MemberStatus) -> Liveness {
             reports(FindingKind::Promotable) || reports(FindingKind::ImpairedLearner);
         return if has_responded { Liveness::SeenByPeer } else { Liveness::Unknown };
     }
-    if sends_findings(peer) { Liveness::SeenByPeer } else { Liveness::Unknown }
-}
-
-/// Releases before 0.5 ignore the request for findings, so their empty list proves nothing.
-fn sends_findings(peer: &MemberStatus) -> bool {
-    let Some(details) = &peer.details else { return false };
-    let mut numbers = details.version.split('.').map(str::parse::<u32>);
-    let (Some(Ok(major)), Some(Ok(minor))) = (numbers.next(), numbers.next()) else {
-        return false;
-    };
-    (major, minor) >= (0, 5)
+    Liveness::SeenByPeer
 }

@@ -17,7 +17,7 @@ use health::{FindingKind, VoterSet};
 use prost::Message;
 
 use crate::etcdctl::alarm;
-use crate::model::failure::{Failure, cause, is_unsupported};
+use crate::model::failure::{Failure, cause};
 use crate::session::target::Target;
 use crate::session::{Session, metrics};
 
@@ -75,7 +75,7 @@ pub struct MemberStatus {
     pub is_forwarded: bool,
     /// The earliest expiry of the member's certificates, in seconds since the Unix epoch.
     pub certificate_end_s: Option<i64>,
-    /// What Quorate adds to the status; `None` from etcd and from earlier releases.
+    /// What Quorate adds to the status; `None` from etcd.
     pub details: Option<Details>,
     /// The member's own health findings, or the request's error; `None` if the member sent no `details`.
     pub findings: Option<Result<Vec<ReportedFinding>, PollError>>,
@@ -103,16 +103,14 @@ pub struct StatusPoller<'a> {
 
 async fn ask_usage(session: &Session) -> Result<KeyUsage, CallError> {
     let query = UsageRequest { prefix: Vec::new(), depth: DEPTH_DEFAULT, limit: LIMIT_DEFAULT };
-    let mut v3 = session.ask(&query).await?.message;
-    let mut v2 = match session.ask(&UsageV2Request { query }).await {
+    let v3 = session.ask(&query).await?.message;
+    let v2 = match session.ask(&UsageV2Request { query }).await {
         Ok(answer) => answer.message,
         Err(error) => {
             let is_partial = matches!(error, CallError::Status { code: PERMISSION_DENIED, .. });
             UsageResponse { is_partial, ..UsageResponse::default() }
         }
     };
-    v3.infer_unprefixed();
-    v2.infer_unprefixed();
     Ok(KeyUsage { v3, v2 })
 }
 
@@ -136,7 +134,7 @@ impl<'a> StatusPoller<'a> {
         let alarms = alarms.map(|answer| answer.message.alarms).unwrap_or_default();
         let is_full = alarms.iter().any(|alarm| alarm.alarm() == AlarmType::Nospace);
         let is_shortened = members.iter().any(MemberStatus::reports_shortened_history);
-        let usage = if is_full || is_shortened { self.usage(&members).await } else { None };
+        let usage = if is_full || is_shortened { self.usage().await } else { None };
         let has_hidden_quorum = self.has_hidden_quorum(&members).await;
         Ok(ClusterStatus { cluster, members, endpoints, alarms, usage, has_hidden_quorum })
     }
@@ -176,18 +174,10 @@ impl<'a> StatusPoller<'a> {
         seen.findings = Some(answer.map(|answer| answer.message.findings).map_err(PollError::Call));
     }
 
-    /// `None` if no member supports the call, or the user may read no key.
-    async fn usage(&mut self, members: &[MemberStatus]) -> Option<KeyUsage> {
+    /// `None` from etcd, or the user may read no key.
+    async fn usage(&mut self) -> Option<KeyUsage> {
         if self.usage.as_ref().is_none_or(|(at, _)| at.elapsed() > USAGE_AGE_MAX) {
-            let mut answer = ask_usage(self.any.as_ref()?).await;
-            let reachable = members.iter().filter(|seen| seen.answer().is_some());
-            for session in
-                reachable.filter_map(|seen| self.members.get(seen.member.client_ur_ls.first()?))
-            {
-                if answer.as_ref().is_err_and(is_unsupported) {
-                    answer = ask_usage(session).await;
-                }
-            }
+            let answer = ask_usage(self.any.as_ref()?).await;
             self.usage = Some((Instant::now(), answer.ok()));
         }
         self.usage.as_ref()?.1.clone()
@@ -335,7 +325,12 @@ impl MemberStatus {
         self.status.as_ref()?.as_ref().ok()
     }
 
-    /// `None` from etcd, from earlier releases, and from a member without a desired size.
+    /// The member's Quorate version; `None` from etcd, and if the member did not respond.
+    pub fn quorate_version(&self) -> Option<String> {
+        self.details.as_ref().map(|details| member_version::shown(&details.version))
+    }
+
+    /// `None` from etcd, and from a member without a desired size.
     pub fn desired_size(&self) -> Option<usize> {
         Some(self.details.as_ref()?.desired_size as usize).filter(|size| *size > 0)
     }
@@ -385,14 +380,6 @@ impl ClusterStatus {
     /// The details of the members that send any.
     pub fn details(&self) -> impl Iterator<Item = &Details> {
         self.members.iter().filter_map(|seen| seen.details.as_ref())
-    }
-
-    /// The Quorate version of a member that responded. `None` if no member sends details: etcd and releases 0.1 and 0.2
-    /// send none, so such a member is known to be Quorate only by its peers.
-    pub fn quorate_version(&self, seen: &MemberStatus) -> Option<String> {
-        let is_known = seen.answer().is_some() && self.details().next().is_some();
-        let reported = seen.details.as_ref().map_or("", |details| details.version.as_str());
-        is_known.then(|| member_version::shown(reported))
     }
 
     /// The most recent backup that any member knows of.

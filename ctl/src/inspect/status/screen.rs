@@ -22,7 +22,7 @@ pub fn show(facts: &ClusterStatus, advice: &[String], now_s: i64) -> String {
     let members = columns(&TITLES.map(|title| (title, Align::Left)), &rows);
     let alarms: Vec<&str> = facts.alarms.iter().map(alarm::name).collect();
     let alarms = if alarms.is_empty() { "none".to_owned() } else { alarms.join(", ") };
-    let versions = facts.members.iter().filter_map(|seen| facts.quorate_version(seen));
+    let versions = facts.members.iter().filter_map(|seen| seen.quorate_version());
     let note =
         member_version::notice(versions).map(|line| format!("Note: {line}\n")).unwrap_or_default();
     let advice: String = match advice {
@@ -101,7 +101,7 @@ fn row(seen: &MemberStatus, facts: &ClusterStatus, now_s: i64) -> [String; 9] {
         facts.applied().saturating_sub(status.raft_applied_index).to_string(),
         certificate.unwrap_or_default(),
         endpoint,
-        facts.quorate_version(seen).unwrap_or_default(),
+        seen.quorate_version().unwrap_or_default(),
     ]
 }
 
@@ -115,27 +115,26 @@ mod tests {
 
     #[test]
     fn half_upgraded_cluster_gets_a_note_and_no_advice() {
-        let seen = |(id, version): (u64, Option<&str>)| MemberStatus {
+        let seen = |(id, version): (u64, &str)| MemberStatus {
             member: Member { id, name: format!("m{id}"), ..Member::default() },
             status: Some(Ok(StatusResponse { leader: 1, ..StatusResponse::default() })),
-            details: version
-                .map(|version| Details { version: version.to_owned(), ..Details::default() }),
+            details: Some(Details { version: version.to_owned(), ..Details::default() }),
             ..MemberStatus::default()
         };
-        let members = [(1, Some("0.4.0")), (2, Some("")), (3, None)].map(seen).into();
+        let members = [(1, "0.7.0"), (2, "0.6.0"), (3, "0.6.0")].map(seen).into();
         let facts = ClusterStatus { members, ..ClusterStatus::default() };
         assert_eq!(advise(&facts, 0), Vec::<String>::new(), "advice would change the exit code");
         let expected = "\
 Cluster 0: 3 of 3 members reachable, leader: m1, revision 0
 
 MEMBER  ROLE      SIZE  IN USE  BEHIND  QUORATE
-m1      leader    0 B   0 B     0       0.4.0
-m2      follower  0 B   0 B     0       0.3 or older
-m3      follower  0 B   0 B     0       0.3 or older
+m1      leader    0 B   0 B     0       0.7.0
+m2      follower  0 B   0 B     0       0.6.0
+m3      follower  0 B   0 B     0       0.6.0
 
 Alarms: none
 Last backup: none reported
-Note: members run different Quorate versions (0.3 or older, 0.4.0): finish the upgrade
+Note: members run different Quorate versions (0.6.0, 0.7.0): finish the upgrade
 Nothing to do.
 ";
         assert_eq!(show(&facts, &[], 0), expected);

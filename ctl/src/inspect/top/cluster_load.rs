@@ -37,8 +37,6 @@ pub struct ClusterLoad {
     pub is_v2_withheld: bool,
     /// The busiest combinations of operation, client and prefix.
     pub operations: Vec<OperationLoad>,
-    /// The members whose requests are missing from `operations`, because they run an earlier release.
-    pub members_without_operations: Vec<String>,
     /// The users and addresses that are near or at a limit, which holds on each member separately.
     pub near_limits: Vec<MemberLimit>,
 }
@@ -63,9 +61,6 @@ impl ClusterLoad {
             (Self::default(), BTreeMap::new(), BTreeMap::new());
         let mut operations = BTreeMap::new();
         for (name, report) in reports {
-            if report.as_ref().is_ok_and(|it| it.operations.is_empty() && !it.clients.is_empty()) {
-                sum.members_without_operations.push(name.clone());
-            }
             let total = report.as_ref().ok().map(|report| report.total);
             sum.members.push(MemberLoad {
                 name,

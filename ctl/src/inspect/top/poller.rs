@@ -17,8 +17,7 @@ use crate::output::limits;
 use crate::session::Session;
 use crate::session::target::Target;
 
-const UNSUPPORTED: &str =
-    "does not support top: it is etcd or an earlier release of Quorate; upgrade it";
+const UNSUPPORTED: &str = "does not support top: it is etcd; set --endpoints to Quorate";
 
 /// A member's name, and its load or the reason why there is none.
 pub type MemberReport = (String, Result<TopResponse, Failure>);

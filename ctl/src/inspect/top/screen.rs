@@ -42,12 +42,6 @@ pub fn show(load: &ClusterLoad) -> String {
     if load.is_v2_withheld {
         text += "v2 clients and prefixes are not shown: give the v2 root user with --v2-user.\n";
     }
-    if !load.members_without_operations.is_empty() {
-        text += &format!(
-            "The operations of {} are not shown: upgrade these members.\n",
-            load.members_without_operations.join(", ")
-        );
-    }
     let clients: Vec<_> = load.clients.iter().map(client_row).collect();
     let prefixes: Vec<_> = load.prefixes.iter().map(prefix_row).collect();
     let clients = columns(&[&LOAD_COLUMNS[..], &CLIENT_COLUMNS].concat(), &clients);

@@ -32,6 +32,10 @@ step_hosts_are_adopted_and_upgraded() {
     as_root member list | diff members -
     test "$(cluster status | grep -cE "(leader|follower) +${version%-*}")" = 3
     with_key package earlier.deb changes_nothing refuses "is downgraded from $version to $(<earlier.version)" cluster up
+    mkdir -p outdated/DEBIAN
+    dpkg-deb --field earlier.deb | sed 's/^Version: .*/Version: 0.5.0/' >outdated/DEBIAN/control
+    dpkg-deb --build outdated
+    with_key package outdated.deb changes_nothing refuses 'it would run Quorate 0.5.0' cluster up --yes
 }
 
 step_older_copy_undoes_nothing() {

@@ -86,8 +86,8 @@ impl V2Gap {
                  user that has the root role"
             }
             Self::Unsupported => {
-                "note: v2 keys and v2 users, if there are any, are not included: etcd and earlier releases of \
-                 Quorate leave them out of snapshots"
+                "note: v2 keys and v2 users, if there are any, are not included: etcd leaves them \
+                 out of snapshots"
             }
         }
     }

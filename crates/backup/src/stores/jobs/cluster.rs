@@ -44,7 +44,7 @@ pub async fn is_leader(session: &Session) -> Result<bool, CallError> {
 }
 
 /// Tells the cluster that the store held its state `age` ago, in `entry`. Only the cluster's status depends on that, so
-/// callers treat a failure as a warning. etcd and earlier releases ignore the report.
+/// callers treat a failure as a warning. etcd ignores the report.
 pub async fn report(
     session: &Session,
     entry: &Entry,
@@ -115,7 +115,7 @@ pub async fn auth_version(session: &Session) -> Result<String, CallError> {
     }
 }
 
-/// The limits, unless the server stores them as roles. etcd has none, and release 0.5 refuses a backup certificate.
+/// The limits, unless the server stores them as roles. etcd has none.
 pub async fn limits(session: &Session) -> Result<Option<LimitRoles>, CallError> {
     match session.limits().await {
         Ok(listed) if listed.is_in_table => {
@@ -124,8 +124,6 @@ pub async fn limits(session: &Session) -> Result<Option<LimitRoles>, CallError> 
             Ok(Some(LimitRoles { names }))
         }
         Ok(_) | Err(CallError::Status { code: UNIMPLEMENTED, .. }) => Ok(None),
-        Err(error) if error.is(&api::Error::PermissionDenied) => Ok(None),
-        Err(error) if error.is(&api::Error::UserNotFound) => Ok(None),
         Err(error) => Err(error),
     }
 }

@@ -34,7 +34,8 @@ pub struct Spool {
     store: Store,
     directory: PathBuf,
     bytes_max: u64,
-    _locks: Vec<File>,
+    /// `None` if the file system grants no lock, or is too full for the file.
+    _lock: Option<File>,
 }
 
 impl Spool {
@@ -54,27 +55,24 @@ impl Spool {
         }
         store.create()?;
         let open = || File::options().append(true).create(true).open(directory.join(LOCK_FILE));
-        // Earlier releases lock the directory. That lock also works if the disk is too full for the file.
-        let opened = [Owner::of(&directory)?.run(open), File::open(&directory)];
-        let mut locks = Vec::new();
-        for file in opened.into_iter().flatten() {
-            let outcome = flock(&file, FlockOperation::NonBlockingLockExclusive);
-            match outcome {
+        let mut lock = None;
+        if let Ok(file) = Owner::of(&directory)?.run(open) {
+            match flock(&file, FlockOperation::NonBlockingLockExclusive) {
                 Err(Errno::WOULDBLOCK) => {
                     return Err(refused("is in use by another backup run process"));
                 }
                 Err(_) => {}
-                Ok(()) => locks.push(file),
+                Ok(()) => lock = Some(file),
             }
         }
-        if locks.is_empty() {
+        if lock.is_none() {
             note(format!(
                 "warning: cannot lock {}; make sure that no other backup run process uses it",
                 directory.display()
             ));
         }
         store.sweep(Duration::ZERO);
-        Ok(Self { store, directory, bytes_max, _locks: locks })
+        Ok(Self { store, directory, bytes_max, _lock: lock })
     }
 
     /// The total size of the spooled backups.
@@ -247,16 +245,11 @@ mod tests {
     }
 
     #[test]
-    fn either_lock_keeps_a_second_runner_out() {
+    fn lock_keeps_a_second_runner_out() {
         let place = tempfile::tempdir().unwrap();
         let target = Store::local(&place.path().join("target")).unwrap();
-        fs::create_dir(place.path().join("waiting")).unwrap();
-        fs::write(place.path().join("waiting").join(LOCK_FILE), "").unwrap();
-        for name in ["waiting", "waiting/lock"] {
-            let held = File::open(place.path().join(name)).unwrap();
-            flock(&held, FlockOperation::LockExclusive).unwrap();
-            let error = Spool::open(place.path(), 0, &target).err().unwrap().to_string();
-            assert!(error.contains("in use"), "{error}");
-        }
+        let _first = Spool::open(place.path(), 0, &target).unwrap();
+        let error = Spool::open(place.path(), 0, &target).err().unwrap().to_string();
+        assert!(error.contains("in use"), "{error}");
     }
 }

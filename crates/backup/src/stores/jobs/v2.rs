@@ -21,7 +21,7 @@ pub(super) fn since(session: &Session, mark: Option<V2Mark>) -> V2Query {
     V2Query { since: mark.map(V2Mark::position), is_v2_only: true, ..everything(session) }
 }
 
-/// The cluster's v2 state compared with a backup; `None` for etcd and earlier releases.
+/// The cluster's v2 state compared with a backup; `None` for etcd.
 pub(super) async fn status(
     session: &Session,
     mark: Option<V2Mark>,

@@ -75,7 +75,7 @@ impl EncodingChoice {
         if self.is_compressed == Some(false) {
             return Ok(Encoding::Plain);
         }
-        // An uncompressed store stays so, because earlier releases and scripts may read it.
+        // An uncompressed store stays so, because scripts may read it.
         if self.is_compressed.is_none() && newest == Some(Encoding::Plain) {
             return Ok(Encoding::Plain);
         }

@@ -35,7 +35,7 @@ const RECOVERY_PLAN_FIELDS: RequiredFields = RequiredFields {
     each_member: &["id", "name", "peer_urls", "is_learner", "state"],
 };
 
-/// The fields on which decisions rest. Every release since 0.2 sends them.
+/// The fields on which decisions rest.
 struct RequiredFields {
     response: &'static [&'static str],
     each_member: &'static [&'static str],

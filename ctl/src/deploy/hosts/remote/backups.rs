@@ -106,7 +106,8 @@ impl Remote {
         Ok(())
     }
 
-    /// Restarts the backup service with this `backup.env`. Removes root's key, which release 0.3 gave to the service.
+    /// Restarts the backup service with this `backup.env`. Removes root's key, which an adopted host may hold for its
+    /// backups.
     pub async fn start_backups(&self, backups: &Backups, variables: &str) -> Result<(), Failure> {
         let mut commands = Vec::new();
         if let Some(path) = backups.directory() {

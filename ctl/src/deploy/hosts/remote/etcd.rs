@@ -53,33 +53,20 @@ impl EtcdFiles {
 }
 
 impl EtcdLog {
+    /// Starts the warning that this import answers itself, by comparing the members.
     const WARNING: &str = "this is one of ";
 
     const ONLY_MEMBER: Self = Self { members: 1, end: None };
 
     /// Reads the output of `snapshot restore`.
-    pub(super) fn parse(stdout: &str, stderr: &str) -> Option<Self> {
-        let last_line = stdout.lines().next_back().unwrap_or_default();
-        let Ok(RestoreWarnings { etcd_log: Some(log), .. }) = serde_json::from_str(last_line)
-        else {
-            return Self::parse_warning(stderr);
-        };
-        if log.members <= 1 {
-            return Some(Self::ONLY_MEMBER);
+    pub(super) fn parse(stdout: &str) -> Option<Self> {
+        let report: RestoreWarnings = serde_json::from_str(stdout.lines().next_back()?).ok()?;
+        match report.etcd_log {
+            Some(log) if log.members > 1 => {
+                Some(Self { members: log.members, end: Some((log.term, log.index)) })
+            }
+            _ => Some(Self::ONLY_MEMBER),
         }
-        Some(Self { members: log.members, end: Some((log.term, log.index)) })
-    }
-
-    /// Before release 0.5, only a warning describes a member of a larger cluster.
-    fn parse_warning(warnings: &str) -> Option<Self> {
-        let Some((_, rest)) = warnings.split_once(Self::WARNING) else {
-            return Some(Self::ONLY_MEMBER);
-        };
-        let (members, rest) = rest.split_once(" etcd members, and its WAL ends at term ")?;
-        let (term, rest) = rest.split_once(", index ")?;
-        let (index, _) = rest.split_once(' ')?;
-        let end = Some((term.parse().ok()?, index.parse().ok()?));
-        Some(Self { members: members.parse().ok()?, end })
     }
 }
 
@@ -171,8 +158,8 @@ impl Remote {
         for line in restored.stderr.lines().filter(|line| !line.contains(EtcdLog::WARNING)) {
             say(&format!("  {}: {line}", self.host));
         }
-        EtcdLog::parse(&restored.stdout, &restored.stderr)
-            .ok_or_else(|| self.failure(format!("cannot parse {:?}", restored.stderr)))
+        EtcdLog::parse(&restored.stdout)
+            .ok_or_else(|| self.failure(format!("cannot parse {:?}", restored.stdout)))
     }
 
     /// Makes the result of [`Self::import_etcd`] the member's data.

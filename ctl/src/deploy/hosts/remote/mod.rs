@@ -1,7 +1,7 @@
 //! Typed operations on one host. Each can be repeated.
 //!
 //! They run on the workstation, and use only the system's programs and the released interfaces of ours. A helper from
-//! the package would be missing exactly where it is needed: on an empty host, on an earlier release, and where a full
+//! the package would be missing exactly where it is needed: on an empty host, on the previous release, and where a full
 //! disk or apt prevents an installation. Steps that must not be separated go into one request.
 
 pub mod admin;

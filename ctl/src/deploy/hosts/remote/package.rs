@@ -192,9 +192,7 @@ impl Remote {
         // A member only warns about a misspelled setting.
         let mut lines = report.stderr.lines().chain(report.stdout.lines());
         if let Some(warning) = lines.find(|line| line.contains(UNRECOGNIZED_KEY)) {
-            return Err(self.failure(format!(
-                "{warning}\ncorrect the setting in cluster.yaml, or use a package of release 0.4 or later"
-            )));
+            return Err(self.failure(format!("{warning}\ncorrect the setting in cluster.yaml")));
         }
         Ok(())
     }

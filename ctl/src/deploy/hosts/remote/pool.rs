@@ -16,7 +16,7 @@ use crate::deploy::tls::host_files::shell_word;
 use crate::deploy::tls::member::PEER_PORT;
 use crate::model::failure::Failure;
 
-/// Release 0.4 locks the same file, during each of its operations.
+/// Held on each host for a whole run. The previous release's `quoratectl` locks the same file.
 const LOCK_FILE: &str = "/run/quorate-cluster.lock";
 
 /// Long enough for the last request of an interrupted run.

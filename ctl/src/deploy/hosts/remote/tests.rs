@@ -85,17 +85,15 @@ fn unparsable_output_is_no_default() {
     assert_eq!(Service::parse(""), None);
     let crashing = Service::parse("NRestarts=2\nActiveState=activating\nUnitFileState=enabled\n");
     assert!(crashing.is_some_and(|unit| !unit.is_in_service() && !unit.is_stopped()));
-    assert_eq!(EtcdLog::parse("", "warning: this is one of several"), None);
+    assert_eq!(EtcdLog::parse("restored\n"), None);
     assert_eq!(EtcdFiles::parse("/dev/null\n"), None);
 }
 
 #[test]
-fn end_of_etcd_log_comes_from_the_report_or_else_from_the_warning() {
+fn end_of_etcd_log_comes_from_the_report() {
     let expected = Some(EtcdLog { members: 3, end: Some((2, 90)) });
     let report = r#"{"etcd_log":{"index":90,"members":3,"term":2},"warnings":[]}"#;
-    assert_eq!(EtcdLog::parse(&format!("restored\n{report}\n"), ""), expected);
-    let warning = "this is one of 3 etcd members, and its WAL ends at term 2, index 90 (0 replayed";
-    assert_eq!(EtcdLog::parse("restored\n", warning), expected);
+    assert_eq!(EtcdLog::parse(&format!("restored\n{report}\n")), expected);
 }
 
 #[test]
