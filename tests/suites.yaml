@@ -41,6 +41,10 @@ gateway:
 installed:
   needs: [package, systemd, minio, age, shellcheck, newest-release]
   paths: [tests/tests/installed, ctl/src/deploy/hosts, ctl/src/deploy/tls, xtask/src/release, deploy/debian, deploy/quorate.service, deploy/quorate-backup.service, deploy/quorate.yaml, README.md, docs/guide, tests/guide.txt]
+lint:
+  quick: [a_linter_that_cannot_be_installed_is_an_error]
+  needs: [linters]
+  paths: [xtask/tests/lint, xtask/src/lint, xtask/src/reference.rs, xtask/python]
 manifests:
   needs: [helm, kubectl, schemas]
   paths: [tests/tests/manifests, deploy/helm, deploy/kubernetes]

@@ -87,7 +87,11 @@ enum Command {
     Fuzz(fuzz::Options),
     /// Check module layering, formatting, clippy's lints and, if cargo-deny is installed, the
     /// dependencies.
-    Lint,
+    ///
+    /// Also checks the shell, Python and Go files that xtask/lint-exempt.txt does not list, with shellcheck, ruff, mypy
+    /// and go vet. Installs each of these when it has a file to check, with micromamba or pip, and fails if it cannot.
+    #[command(after_help = "Examples:\n  cargo xtask lint\n  cargo xtask lint .ci/run")]
+    Lint(lint::Options),
     /// Compare this build with etcd on this machine (built as it is shipped; takes a while).
     #[command(after_help = "Options of the compare program: cargo xtask bench -- --help")]
     Bench {
@@ -142,7 +146,7 @@ fn main() -> ExitCode {
         Command::Sim { args } => sim::run(&args),
         Command::Mutants(options) => mutants::run(&options),
         Command::Fuzz(options) => fuzz::run(&options),
-        Command::Lint => lint::run(),
+        Command::Lint(options) => lint::run(&options),
         Command::Bench { args } => bench::run(&args),
         Command::Pgo => pgo::run(charm::server_build()),
         Command::Charm(options) => charm::run(&options),

@@ -27,6 +27,8 @@ pub(crate) enum Need {
     Faketime,
     Helm,
     Kubectl,
+    /// shellcheck, ruff, mypy and Go, as `cargo xtask lint` runs them.
+    Linters,
     Minio,
     /// Patroni, Vault and the other clients of the suite `programs`.
     Programs,
@@ -119,7 +121,13 @@ mod tests {
     #[test]
     fn every_suite_of_the_test_binaries_is_listed() {
         let mut registered = BTreeSet::new();
-        for main in ["tests/tests", "tests/model/tests/charm", "tests/sim/tests", "ctl/tests"] {
+        for main in [
+            "tests/tests",
+            "tests/model/tests/charm",
+            "tests/sim/tests",
+            "ctl/tests",
+            "xtask/tests/lint",
+        ] {
             let source = fs::read_to_string(root().join(main).join("main.rs")).unwrap();
             let (_, list) = source.split_once("run_suites(&[").unwrap();
             let (list, _) = list.split_once("])").unwrap();
