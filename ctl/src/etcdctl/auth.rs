@@ -83,8 +83,9 @@ impl Enable {
 fn common_name(global: &Global) -> Option<String> {
     /// A certificate chain has a few KiB.
     const BYTES_MAX: u64 = 4 << 20;
-    let text = bounded::read_text(global.cert.as_ref()?, BYTES_MAX).ok()?;
-    tls::make::inspect(&text).ok()?.common_name
+    let file = bounded::read_file(global.cert.as_ref()?, BYTES_MAX).ok()?;
+    let chain = tls::make::certificates_as_pem(&file).ok()?;
+    tls::make::inspect(chain.first()?).ok()?.common_name
 }
 
 /// Adds the user root. An existing one is an error: any client may have set its password while access was open.

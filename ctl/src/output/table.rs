@@ -2,6 +2,10 @@
 
 use std::io::{self, Write};
 
+use unicode_width::UnicodeWidthStr;
+
+use super::columns::Align;
+
 /// Cells wrap at this width; a longer word widens its column.
 const CELL_WIDTH_MAX: usize = 30;
 
@@ -16,8 +20,8 @@ pub fn table(out: &mut dyn Write, titles: &[&str], rows: &[Vec<String>]) -> io::
     let cells: Vec<Vec<Vec<String>>> =
         rows.iter().map(|row| row.iter().map(|cell| wrapped(cell)).collect()).collect();
     let width_of = |column: usize| {
-        let lines = cells.iter().flat_map(|row| &row[column]).map(|line| width(line));
-        lines.max().unwrap_or_default().max(width(titles[column]))
+        let lines = cells.iter().flat_map(|row| &row[column]).map(|line| line.width());
+        lines.max().unwrap_or_default().max(titles[column].width())
     };
     let widths: Vec<usize> = (0..titles.len()).map(width_of).collect();
     let border = widths.iter().map(|width| format!("{}+", "-".repeat(width + 2)));
@@ -28,7 +32,7 @@ pub fn table(out: &mut dyn Write, titles: &[&str], rows: &[Vec<String>]) -> io::
     for row in &cells {
         for number in 0..row.iter().map(Vec::len).max().unwrap_or_default() {
             let texts = row.iter().map(|lines| lines.get(number).map_or("", String::as_str));
-            line(out, texts.zip(&widths).map(|(text, width)| format!("{text:>width$}")))?;
+            line(out, texts.zip(&widths).map(|(text, width)| Align::Right.pad(text, *width)))?;
         }
     }
     writeln!(out, "{border}")
@@ -39,23 +43,19 @@ fn line(out: &mut dyn Write, cells: impl Iterator<Item = String>) -> io::Result<
     writeln!(out, "|{cells}")
 }
 
-fn width(text: &str) -> usize {
-    text.chars().count()
-}
-
 fn centred(title: &str, width: usize) -> String {
     let title = title.to_uppercase();
     // An odd space of padding goes on the right.
-    let left = (width - self::width(&title)) / 2;
+    let left = (width - title.width()) / 2;
     format!("{}{title:<rest$}", " ".repeat(left), rest = width - left)
 }
 
 /// Wraps a cell into lines of as even a length as possible.
 fn wrapped(cell: &str) -> Vec<String> {
     let words: Vec<&str> = cell.split(' ').collect();
-    let longest = words.iter().map(|word| width(word)).max().unwrap_or_default();
-    let limit = longest.max(width(cell).min(CELL_WIDTH_MAX));
-    let length = |from: usize, to: usize| width(&words[from..to].join(" "));
+    let longest = words.iter().map(|word| word.width()).max().unwrap_or_default();
+    let limit = longest.max(cell.width().min(CELL_WIDTH_MAX));
+    let length = |from: usize, to: usize| words[from..to].join(" ").width();
     // Working backwards, `best[i]` is the lowest cost of wrapping the words from `i` on, and where their first line
     // ends.
     let mut best = vec![(0, words.len()); words.len() + 1];
@@ -99,6 +99,8 @@ mod tests {
 +-------+------+
 ";
         assert_eq!(printed(&["id", "name"], &[vec!["1234f".into(), "m1".into()]]), expected);
+        let wide = printed(&["id", "name"], &[vec!["1234f".into(), "東".into()]]);
+        assert_eq!(wide, expected.replace("m1", "東"));
     }
 
     #[test]

@@ -360,11 +360,6 @@ fn error(status: u16, message: &str) -> Response {
     Response(status, String::new(), format!("<Error><Message>{message}</Message></Error>").into())
 }
 
-/// Reverses the percent-encoding of ASCII text.
 fn decode(text: &str) -> String {
-    let mut pieces = text.split('%');
-    let first = pieces.next().unwrap().to_owned();
-    pieces.fold(first, |text, piece| {
-        format!("{text}{}{}", char::from(u8::from_str_radix(&piece[..2], 16).unwrap()), &piece[2..])
-    })
+    percent_encoding::percent_decode_str(text).decode_utf8().unwrap().into_owned()
 }

@@ -28,5 +28,5 @@ pub fn file_checksum(path: &Path) -> io::Result<String> {
 
 /// The checksum of what `digest` has read.
 pub fn hexadecimal(digest: Sha256) -> String {
-    digest.finalize().iter().map(|byte| format!("{byte:02x}")).collect()
+    base16ct::lower::encode_string(&digest.finalize())
 }

@@ -9,6 +9,7 @@ use std::io::BufRead;
 use api::etcdserverpb::request_op::Request;
 use api::etcdserverpb::{Compare, RequestOp, TxnRequest};
 use clap::{Args, Parser};
+use encoding_rs::{Encoding, UTF_8};
 
 use super::{del, get, put};
 use crate::flags::{Line, wrong};
@@ -121,10 +122,12 @@ impl<R: BufRead> Input<R> {
             })
         })?;
         self.bytes_left -= line.len() as u64;
-        if line.starts_with(b"\xff\xfe") || line.starts_with(b"\xfe\xff") {
+        // Not decoded, because keys and values may be any bytes.
+        let (encoding, mark_bytes) = Encoding::for_bom(&line).unwrap_or((UTF_8, 0));
+        if encoding != UTF_8 {
             return Err(Failure::Input("the transaction is in UTF-16; save it as UTF-8".into()));
         }
-        let text = line.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&line);
+        let text = &line[mark_bytes..];
         Ok(text.ends_with(b"\n").then(|| text.trim_ascii().to_vec()))
     }
 }
@@ -159,6 +162,14 @@ mod tests {
         let mut input = Input { stream, bytes_left: 100 };
         assert_eq!(input.part(step).unwrap().len(), 2);
         assert_eq!(input.part(step).unwrap_err().code(), 3);
+    }
+
+    #[test]
+    fn bytes_that_are_not_utf8_are_kept_and_utf16_is_refused() {
+        let line = |stream: &[u8]| Input { stream, bytes_left: 100 }.line();
+        assert_eq!(line(b"\xef\xbb\xbfput a \xff\n").unwrap().unwrap(), b"put a \xff");
+        let error = line(b"\xff\xfep\0\n\0").unwrap_err();
+        assert!(error.to_string().contains("save it as UTF-8"), "{error}");
     }
 
     #[test]

@@ -1,5 +1,6 @@
 //! The backup service of a host, and the stores that the host can read.
 
+use base64::prelude::{BASE64_STANDARD, Engine};
 pub use json_types::quoratectl::Backup;
 
 use super::Remote;
@@ -81,11 +82,17 @@ impl Remote {
             }
         }
         for path in backups.key_files() {
-            let [file] = self.query([Command::unprivileged(&["cat", "--", path])]).await?;
+            // As base64, because the relay carries only text and the file may be UTF-16.
+            let read = Command::unprivileged(&["base64", "-w", "0", "--", path]);
+            let [file] = self.query([read]).await?;
             if !file.is_success() {
                 return Err(wrong(format!("--encrypt-to: {}", file.cause())));
             }
-            let lines = file.stdout.trim_start_matches('\u{feff}').lines().map(str::trim);
+            let content = BASE64_STANDARD.decode(&file.stdout);
+            let content = content
+                .map_err(|error| wrong(format!("--encrypt-to: cannot read {path}: {error}")))?;
+            let text = bounded::text::decode_lossy(&content);
+            let lines = text.lines().map(str::trim);
             let keys = lines.filter(|line| line.starts_with("age1"));
             let flags = Vec::from_iter(keys.map(|key| format!("--encrypt-to={key}")));
             if flags.is_empty() || check_run_flags(&flags).is_err() {

@@ -443,7 +443,7 @@ fn paths(directory: &Path, name: &str) -> (PathBuf, PathBuf) {
 fn read(path: &Path) -> Result<String, Failure> {
     /// A certificate or key has a few KiB.
     const BYTES_MAX: u64 = 4 << 20;
-    bounded::read_text(path, BYTES_MAX).map_err(|error| at(path, &error))
+    bounded::text::read(path, BYTES_MAX).map_err(|error| at(path, &error))
 }
 
 fn at(path: &Path, error: &std::io::Error) -> Failure {
