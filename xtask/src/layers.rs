@@ -116,9 +116,8 @@ const STORAGE_SCHEMA: &Layers = &[
     (&["digest", "summaries"], PeerImports::Forbidden),
     (&["tables"], PeerImports::Forbidden),
     (&["meta", "rows"], PeerImports::Forbidden),
-    (&["auth", "v2", "lease_checkpoints"], PeerImports::Forbidden),
-    (&["limits"], PeerImports::Forbidden),
-    (&["compressed_format"], PeerImports::Forbidden),
+    (&["auth", "v2", "lease_checkpoints", "limits"], PeerImports::Forbidden),
+    (&["format"], PeerImports::Forbidden),
     (&["migration", "connection"], PeerImports::Forbidden),
 ];
 

@@ -54,7 +54,7 @@ pub enum Parsed {
 )]
 struct CommandLine {
     /// The member's --admin-socket. Default: ETCD_ADMIN_SOCKET, else admin-socket in /etc/quorate/quorate.yaml.
-    #[arg(long, global = true, value_name = "path", alias = "admin-socket")]
+    #[arg(long, global = true, value_name = "path")]
     socket: Option<PathBuf>,
     /// Seconds to wait for the response. The operation may continue after the timeout.
     #[arg(
@@ -89,7 +89,6 @@ enum AdminCommand {
         reason: Reason,
     },
     /// Compact the history before a revision.
-    #[command(alias = "compaction")]
     Compact {
         /// The oldest revision to keep. Default: the current revision.
         #[arg(long, value_parser = clap::value_parser!(i64).range(1..))]
@@ -99,7 +98,6 @@ enum AdminCommand {
         physical: bool,
     },
     /// Flush the database and report its size.
-    #[command(alias = "defrag")]
     Defragment,
     /// Report the space that keys take, by prefix. Needs neither a quorum nor a password.
     Usage {
@@ -154,6 +152,7 @@ enum AdminCommand {
         bump_revision: Option<i64>,
     },
     /// Take or release a cluster-wide lock, for example to restart one member at a time.
+    // The charm of release 0.6 calls `turn`, and can run this release through `bin-source`.
     #[command(subcommand, alias = "turn", disable_help_subcommand = true)]
     Lock(Lock),
 }
@@ -283,7 +282,6 @@ fn request(verb: AdminCommand) -> (Method, String, Option<Value>) {
         AdminCommand::Recover { confirm: Some(confirm), bump_revision } => {
             post("/v1/recovery", RecoverRequest { confirm, bump_revision })
         }
-        // The path keeps the old name for locks, which every release understands.
         AdminCommand::Lock(Lock::Take { name, ttl_s }) => {
             post("/v1/turn", TakeRequest { name, ttl_s: ttl_s.into() })
         }

@@ -7,9 +7,9 @@ use json_types::limits::{RemoveLimitRequest, SetLimitRequest};
 pub(super) enum LimitCommand {
     /// List the limits with their usage on all members. Needs no quorum.
     List,
-    /// Set a limit, and replace all values that its target had. Ends the rollback to 0.5.
+    /// Set a limit, and replace all values that its target had.
     Set(SetLimit),
-    /// Remove a limit. Ends the rollback to 0.5.
+    /// Remove a limit.
     Remove(Target),
 }
 

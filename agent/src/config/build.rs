@@ -301,7 +301,6 @@ fn tuning(get: &FlagReader<'_>, read_file: ReadFile<'_>) -> Result<Tuning, Confi
         compaction_pause: get.duration("compaction-sleep-interval")?,
         memory_bytes,
         value_cache_bytes,
-        compresses_data: get.bool("enable-compression")?,
         lease_checkpoint_interval: lease_checkpoint_interval(get)?,
         lease_checkpoints_persist: get.bool("experimental-enable-lease-checkpoint-persist")?,
     })

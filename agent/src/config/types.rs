@@ -265,8 +265,7 @@ pub enum QuotaCompactionMode {
 }
 
 impl Config {
-    /// Whether history is compacted near the quota. The charm, the chart and `quoratectl cluster` rely on the default,
-    /// because they may run an older release that lacks the flag.
+    /// Whether history is compacted near the quota. The charm, the chart and `quoratectl cluster` rely on the default.
     pub fn has_quota_compaction(&self) -> bool {
         match self.quota_compaction {
             QuotaCompactionMode::Auto => self.join.is_some(),
@@ -306,8 +305,6 @@ pub struct Tuning {
     pub memory_bytes: u64,
     /// Memory for the values of live keys, in bytes.
     pub value_cache_bytes: u64,
-    /// Compress new data also in a data directory that an earlier release created.
-    pub compresses_data: bool,
     /// How late elections and restarts may make a lease expire; `None` turns lease checkpoints off.
     pub lease_checkpoint_interval: Option<Duration>,
     /// Lease checkpoints count after a restart too.

@@ -67,7 +67,7 @@ const ADMIN_COMMANDS: [&str; 11] = [
     "confirm-move",
     "choose",
     "lost-keys",
-    "turn",
+    "lock",
 ];
 
 /// Commands of etcdctl.

@@ -1,6 +1,6 @@
 //! Extensions of the Status and Snapshot RPCs through which backups reach v2 data (docs/design/formats/backup.md).
 //!
-//! etcd and earlier releases skip the unknown field. They return an ordinary status, and a snapshot without v2 data.
+//! etcd skips the unknown field. It returns an ordinary status, and a snapshot without v2 data.
 
 use prost::Message;
 

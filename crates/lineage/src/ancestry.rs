@@ -10,7 +10,7 @@ use crate::HexId;
 pub struct Ancestry {
     /// etcd's cluster ID.
     pub cluster_id: HexId,
-    /// Random, and kept by every recovery and restore. `None` until all members run release 0.6 or later.
+    /// Random, and kept by every recovery and restore. `None` until a leader has heard from all members.
     pub identity: Option<HexId>,
     /// Oldest first.
     pub ancestors: Vec<Ancestor>,

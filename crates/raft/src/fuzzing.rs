@@ -36,7 +36,7 @@ const CODECS: [Codec; 22] = [
     |bytes| message::take_transfer(bytes).map(|it| message::put_transfer(&it)),
     |bytes| {
         let (vote, meta, bytes_expected) = message::take_snapshot_begin(bytes)?;
-        Ok(message::put_snapshot_begin(&vote, &meta, bytes_expected.unwrap_or(0)))
+        Ok(message::put_snapshot_begin(&vote, &meta, bytes_expected))
     },
     wire::<Hello>,
     wire::<HandshakeRejection>,
@@ -115,7 +115,7 @@ pub fn sample_messages(command: Command) -> Vec<(usize, Bytes)> {
         message::put_vote_response(&VoteResponse::new(vote, last, true)),
         message::put_transfer(&TransferLeaderRequest::new(vote, 2, last)),
         message::put_snapshot_begin(&vote, &SnapshotMeta { last_log_id: last, last_membership }, 9),
-        Hello { cluster: 1, from: 2, incarnation, to: 3, answers_echo: true }.to_bytes(),
+        Hello { cluster: 1, from: 2, incarnation, to: 3 }.to_bytes(),
     ];
     // Most other messages are valid with empty lists and zeros, from which a fuzzer finds the rest.
     let zeros = Bytes::from_static(&[0; ZEROS_BYTES]);

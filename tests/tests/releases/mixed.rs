@@ -1,12 +1,11 @@
 //! Clusters and snapshot files shared by this build and the build of the newest release.
 
-use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
 use quorate_tests::{
-    Client, Cluster, ClusterConfig, Duplex, Kind, Member, Server, Suite, WebRequest, cases,
-    etcdctl, eventually, eventually_within, fetch, pb, v2,
+    Client, Cluster, ClusterConfig, Duplex, Kind, Member, Server, Suite, WebRequest, etcdctl,
+    eventually, eventually_within, fetch, pb, v2,
 };
 
 use super::{output, quoratectl, restore_into};
@@ -16,8 +15,6 @@ use crate::operations::contents::{Contents, fill};
 
 /// Names the `quorate` of the newest release. Its `quoratectl` is in the same directory.
 const VARIABLE: &str = "QUORATE_TEST_EARLIER_BINARY";
-/// Names the unpacked charm of release 0.2, whose `bin/quorate` knows no limits.
-const CHARM_0_2: &str = "QUORATE_TEST_CHARM_0_2";
 const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 /// Writes that must be acknowledged in each state of a rolling replacement.
 const WRITES_PER_STEP: usize = 30;
@@ -34,17 +31,16 @@ pub fn add(suite: &mut Suite) {
         "our_leader_changes_a_mixed_membership",
     ];
     in_both_directions(suite, names, no_release.clone(), membership_changes);
-    cases!(
-        suite.on_ours(no_release.clone()),
-        rolling_upgrade_and_rollback_under_load_lose_nothing,
-        newest_release_refuses_compressed_data_and_keeps_it,
-        limit_set_by_the_newest_release_is_enforced,
-        limit_is_refused_beside_the_newest_release
-    );
-    let no_0_2 = std::env::var_os(CHARM_0_2).is_none().then(|| {
-        format!("needs the build of release 0.2 in {CHARM_0_2}: run `cargo xtask test --all`")
-    });
-    cases!(suite.on_ours(no_0_2), limit_is_refused_beside_release_0_2);
+    let names = [
+        "rolling_upgrade_and_rollback_under_load_lose_nothing",
+        "new_cluster_goes_back_to_the_newest_release_under_load",
+    ];
+    in_both_directions(suite, names, no_release.clone(), there_and_back);
+    let names = [
+        "newest_release_sets_a_limit_and_the_first_v2_key",
+        "limit_and_first_v2_key_are_set_beside_the_newest_release",
+    ];
+    in_both_directions(suite, names, no_release.clone(), limit_and_first_v2_key);
 
     let skip =
         no_release.or_else(|| etcdctl().is_none().then(|| "no etcdctl installed".to_owned()));
@@ -89,50 +85,13 @@ fn version_of(server: &Server) -> String {
     version.chars().take_while(|it| it.is_ascii_digit() || *it == '.').collect()
 }
 
-/// Only the directories of the earlier release can be rolled back: new ones are compressed.
-async fn rolling_upgrade_and_rollback_under_load_lose_nothing(ours: Server) {
-    let release = newest_release(&ours);
+async fn there_and_back(first: Server, second: Server) {
     let shape = ClusterConfig::of(3).flag("--snapshot-count=100");
-    let mut cluster = Cluster::start(&release, shape).await;
+    let mut cluster = Cluster::start(&first, shape).await;
     let load = Load::start(&cluster, 1);
-    rolling_replacement(&mut cluster, &load, &ours).await;
-    rolling_replacement(&mut cluster, &load, &release).await;
+    rolling_replacement(&mut cluster, &load, &second).await;
+    rolling_replacement(&mut cluster, &load, &first).await;
     check_consistency(&cluster, &load.stop().await).await;
-}
-
-/// A self-healing member must not take the new format for damage, and replace its data.
-async fn newest_release_refuses_compressed_data_and_keeps_it(ours: Server) {
-    let release = newest_release(&ours);
-    let value = "a value that shrinks ".repeat(1_000);
-    for creator in [&release, &ours] {
-        let mut cluster = Cluster::start(creator, ClusterConfig::of(1)).await;
-        let member = &mut cluster.members[0];
-        if creator.path == release.path {
-            restart_as(member, &ours).await;
-            member.client().put(put("plain", &value)).await.unwrap();
-            restart_as(member, &release).await;
-            member.flags_mut().extra.push("--enable-compression".to_owned());
-            restart_as(member, &ours).await;
-            member.flags_mut().extra.pop();
-        }
-        member.client().put(put("compressed", &value)).await.unwrap();
-        member.terminate();
-        member.exits_within(WAIT_TIMEOUT).await;
-        member.run_as(&release);
-        for flag in ["--self-healing=false", "--self-healing=true"] {
-            member.flags_mut().extra.push(flag.to_owned());
-            member.clear_log();
-            member.start();
-            assert!(!member.exits_within(WAIT_TIMEOUT).await.success());
-            assert!(member.log().contains("upgrade this member"), "{}", member.log());
-            member.flags_mut().extra.pop();
-        }
-        member.run_as(&ours);
-        member.start();
-        member.ready().await;
-        let request = pb::RangeRequest { key: "compressed".into(), ..Default::default() };
-        assert_eq!(member.client().range(request).await.unwrap().kvs[0].value, value.as_bytes());
-    }
 }
 
 /// Replaces three members one at a time while clients write, watch and hold a lease. After each replacement, the
@@ -174,7 +133,7 @@ async fn rolling_replacement(cluster: &mut Cluster, load: &Load, to: &Server) {
     }
 }
 
-/// The releases remove a voter in different ways. The leader replaces a follower of the other version under load, and
+/// The leader replaces a follower of the other version under load, and
 /// then removes itself, which leaves the other version to go on alone.
 async fn membership_changes(leader: Server, followers: Server) {
     let mut cluster = Cluster::prepare(&followers, ClusterConfig::of(3));
@@ -208,59 +167,21 @@ async fn remove(cluster: &mut Cluster, index: usize) {
     cluster.members[index].exits_within(WAIT_TIMEOUT).await;
 }
 
-/// The last member to be upgraded sets a limit, and the other two enforce it too.
-async fn limit_set_by_the_newest_release_is_enforced(ours: Server) {
-    let setter = newest_release(&ours);
-    let mut cluster = Cluster::prepare(&ours, ClusterConfig::of(3));
-    cluster.members[0].run_as(&setter);
+/// One member writes both while another is down, and the members of the other version apply them.
+async fn limit_and_first_v2_key(writer: Server, others: Server) {
+    let mut cluster = Cluster::prepare(&others, ClusterConfig::of(3));
+    cluster.members[0].run_as(&writer);
     cluster.members.iter_mut().for_each(Member::start);
     cluster.all_ready().await;
-    cluster.members[0].client().put(put("/app/a", "1")).await.unwrap();
-    output(&mut set_limit(&setter, &cluster.members[0]));
-    check_limit_is_enforced(&cluster).await;
-}
-
-async fn limit_is_refused_beside_the_newest_release(ours: Server) {
-    let earlier = newest_release(&ours);
-    limit_is_refused_until_every_member_is_upgraded(ours, earlier).await;
-}
-
-async fn limit_is_refused_beside_release_0_2(ours: Server) {
-    let program = Path::new(&std::env::var_os(CHARM_0_2).unwrap()).join("bin/quorate");
-    let earlier = Server::at(program, Kind::Ours).unwrap();
-    limit_is_refused_until_every_member_is_upgraded(ours, earlier).await;
-}
-
-/// A release before 0.6 cannot apply the command that changes a limit.
-async fn limit_is_refused_until_every_member_is_upgraded(ours: Server, earlier: Server) {
-    let mut cluster = Cluster::prepare(&ours, ClusterConfig::of(3));
-    cluster.members[2].run_as(&earlier);
-    cluster.members.iter_mut().for_each(Member::start);
-    cluster.all_ready().await;
-    let mut set = set_limit(&ours, &cluster.members[0]);
-    let earlier_id = format!("{:x}", id_of(&cluster.members[2].client()).await);
-    let mut assert_refused = || {
-        let refused = set.output().unwrap();
-        let text = String::from_utf8_lossy(&refused.stderr);
-        assert!(!refused.status.success(), "{refused:?}");
-        assert!(text.contains("0.6") && text.contains(&earlier_id), "{text}");
-    };
-    for leader in [2, 0] {
-        make_leader(&cluster, leader).await;
-        assert_refused();
-    }
-    // A member that is down may return with the same release.
+    make_leader(&cluster, 1).await;
     cluster.members[2].kill();
-    assert_refused();
-    for key in ["/app/a", "/app/b"] {
-        cluster.members[0].client().put(put(key, "1")).await.unwrap();
-    }
-
-    cluster.members[2].run_as(&ours);
+    cluster.members[0].client().put(put("/app/a", "1")).await.unwrap();
+    output(&mut set_limit(&writer, &cluster.members[0]));
+    v2::write(&cluster.members[0], "PUT keys/dir/first?value=1").await;
     cluster.members[2].start();
     cluster.all_ready().await;
-    output(&mut set);
     check_limit_is_enforced(&cluster).await;
+    assert_eq!(v2_keys(&cluster.members[0]).await, v2_keys(&cluster.members[2]).await);
 }
 
 /// The command that limits `/app/` to one key.
@@ -296,7 +217,6 @@ async fn raft_snapshot(sender: Server, receiver: Server) {
     cluster.members.iter_mut().for_each(Member::start);
     cluster.all_ready().await;
     make_leader(&cluster, 0).await;
-    // In earlier releases, the first v2 write needs a confirmation from every member.
     v2::write(&cluster.members[0], "PUT keys/dir/early?value=1").await;
     cluster.members[2].kill();
     v2::write(&cluster.members[0], "PUT keys/dir/late?value=2").await;

@@ -11,7 +11,7 @@ use std::process::Command;
 use quorate_tests::{Member, Process, Server, Suite};
 
 /// The directories of `tests/stored`, oldest first.
-const RELEASES: [&str; 5] = ["0.1", "0.2", "0.3", "0.4", "0.5"];
+const RELEASES: [&str; 6] = ["0.1", "0.2", "0.3", "0.4", "0.5", "0.6"];
 
 pub fn add(suite: &mut Suite) {
     stored::add(suite);

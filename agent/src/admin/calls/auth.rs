@@ -20,7 +20,6 @@ use crate::member::Member;
 use crate::member::identify::auth::passwords::Password;
 use crate::member::lifecycle::Lifecycle;
 use crate::member::record::request::RequestContext;
-use crate::services::limits;
 use crate::services::v2::auth as v2;
 
 /// Longest name of a user or role that this call creates, in bytes.
@@ -77,9 +76,6 @@ pub async fn change_auth(
     for change in changes {
         let Some(op) = operation(change, &member).await? else { continue };
         context.describe(|event| event.add_auth_change(&op));
-        if let AuthOp::RoleAdd { name } = &op {
-            limits::check_new_role(&member, name).await?;
-        }
         member.node.propose_op(Op::Auth(op.clone())).await?;
         tracing::info!(change = ?op, "changed users or roles through the admin socket");
         applied += 1;

@@ -32,7 +32,7 @@ const RESPONSE_BYTES: usize = 4 + 8 + 8;
 const V2_WAIT_MAX: Duration = Duration::from_secs(1);
 const V2_WAIT_STEP: Duration = Duration::from_millis(20);
 
-/// The data that a hash covers. The two are compared separately: earlier releases have no v2 hash, and are skipped.
+/// The data that a hash covers. The two are compared separately.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Keyspace {
     /// The v3 keys, up to a revision.

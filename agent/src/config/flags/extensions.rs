@@ -1,6 +1,6 @@
 //! Flags that etcd does not have.
 
-use super::Status::Works;
+use super::Status::{Ignored, Works};
 use super::{COUNT, Flag, Kind};
 
 #[rustfmt::skip]
@@ -43,9 +43,8 @@ pub(super) const FLAGS: &[Flag] = &[
         "While this member is sick and another one serves, steer the clients that have other endpoints to those."),
     Flag::new("cluster-size", Kind::Integer { min: 0, max: 7 }, "0", Works,
         "Desired number of members; 0 uses the size of the StatefulSet or discovery token, if any."),
-    Flag::new("enable-compression", Kind::Bool, "false", Works,
-        "Compress new data in a data directory from release 0.5 or earlier. This is permanent, and ends the \
-         rollback to those releases. A directory that this release creates is always compressed."),
+    Flag::new("enable-compression", Kind::Bool, "true", Ignored("data is always compressed"),
+        "Compress the raft log and the database."),
     Flag::new("join-seeds", Kind::Urls, "", Works,
         "Peer URLs to send join requests to. With --initial-cluster-state existing, a member with an empty \
          data directory joins automatically."),

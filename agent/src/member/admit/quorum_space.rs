@@ -46,7 +46,7 @@ enum Admission {
 /// What this member knows of a voter's disk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum VoterDisk {
-    /// Also a reachable voter of a release before 0.5, which does not report its disk.
+    /// Also a reachable voter whose first report has not arrived.
     HasSpace,
     Full,
     /// The voter is unreachable, or its raft log is stalled.

@@ -1,7 +1,7 @@
 //! The last backup of the cluster, as `quoratectl backup` reported it.
 //!
-//! The record stays outside the raft log: it must consume no revision, and a member of an earlier release stops at a
-//! command that it does not know. Members exchange it directly and each keeps a copy on disk.
+//! The record stays outside the raft log, because it must consume no revision. Members exchange it directly, and
+//! each keeps a copy on disk.
 
 use api::Error;
 use bytes::Bytes;

@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use api::{ETCD_VERSION, Error};
 use bytes::Bytes;
-use client::member_version;
 use health::{BackupShortage, Impairment, LargeIndex, LimitCounts};
 use raft::Condition;
 use serde::{Deserialize, Serialize};
@@ -21,7 +20,7 @@ use crate::member::status::database_size::DatabaseSize;
 /// How long another member may take to respond. It needs about 3 s to find that a disk has stalled.
 const ANSWER_LIMIT: Duration = Duration::from_millis(4500);
 
-/// The payload of a request for [`Report::checked`]. Earlier releases send an empty one, and wait for only 1 s.
+/// The payload of a request for [`Report::checked`]. An empty request gets the report at once.
 const CHECK_DISKS: &[u8] = &[1];
 
 /// Larger responses are discarded. A typical one has about 200 bytes.
@@ -42,15 +41,15 @@ pub struct Report {
     pub applied_index: u64,
     /// The size of the member's database on disk, in bytes.
     pub size_bytes: u64,
-    /// The member's `dbSize`; `None` from a release whose `dbSize` is `size_bytes`.
-    pub db_size_bytes: Option<u64>,
+    /// The member's `dbSize`.
+    pub db_size_bytes: u64,
     /// The member's `dbSizeInUse`.
     pub in_use_bytes: u64,
     /// The member's quota in bytes; 0 for none.
     pub quota_bytes: u64,
     /// Whether the member's disk is full, so that its log and database cannot grow.
     pub is_disk_full: bool,
-    /// The member's impairments; empty from a release before 0.5. See [`Self::all_impairments`].
+    /// The member's impairments, worst first.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub impairments: Vec<Impairment>,
     /// The earliest expiry of its certificates, in seconds since the Unix epoch; `None` without TLS.
@@ -77,9 +76,7 @@ pub struct Report {
 pub enum ReportOutcome {
     /// The member sent its report.
     Received(Report),
-    /// The member is reachable but sent no usable report, as an older release does.
-    Unsupported,
-    /// No response within the timeout.
+    /// No usable response within the timeout.
     Unreachable,
 }
 
@@ -109,7 +106,7 @@ impl Report {
             etcd_version: ETCD_VERSION.to_owned(),
             applied_index: member.node.status().applied_index,
             size_bytes: size.file_bytes,
-            db_size_bytes: Some(size.total_bytes),
+            db_size_bytes: size.total_bytes,
             in_use_bytes: size.in_use_bytes,
             quota_bytes: member.space.quota.bytes(),
             is_disk_full: impairments.contains(&Impairment::DiskFull),
@@ -129,14 +126,6 @@ impl Report {
         }
     }
 
-    /// The impairments, including the full disk of a release before 0.5.
-    pub fn all_impairments(&self) -> Vec<Impairment> {
-        if self.is_disk_full && self.impairments.is_empty() {
-            return vec![Impairment::DiskFull];
-        }
-        self.impairments.clone()
-    }
-
     /// Encodes the report as JSON.
     pub fn encode(&self) -> Bytes {
         serde_json::to_vec(self).expect("numbers and text are JSON").into()
@@ -147,8 +136,7 @@ impl ReportOutcome {
     /// The member's Quorate version as status shows it; `None` if the member did not respond.
     pub fn version(&self) -> Option<String> {
         match self {
-            Self::Received(report) => Some(member_version::shown(&report.version)),
-            Self::Unsupported => Some(member_version::BEFORE_0_4.to_owned()),
+            Self::Received(report) => Some(report.version.clone()),
             Self::Unreachable => None,
         }
     }
@@ -156,11 +144,9 @@ impl ReportOutcome {
     fn read(outcome: Result<Bytes, Error>) -> Self {
         match outcome {
             Ok(answer) if answer.len() <= ANSWER_BYTES_MAX => {
-                serde_json::from_slice(&answer).map_or(Self::Unsupported, Self::Received)
+                serde_json::from_slice(&answer).map_or(Self::Unreachable, Self::Received)
             }
-            // A member responds with `Internal` to an unknown request type.
-            Ok(_) | Err(Error::Internal(_)) => Self::Unsupported,
-            Err(_) => Self::Unreachable,
+            _ => Self::Unreachable,
         }
     }
 }
@@ -219,30 +205,16 @@ mod tests {
     }
 
     #[test]
-    fn impairments_of_earlier_and_later_releases_are_understood() {
-        let impairments = |json| serde_json::from_str::<Report>(json).unwrap().all_impairments();
-        assert_eq!(impairments(r#"{"is_disk_full":false}"#), []);
-        assert_eq!(impairments(r#"{"is_disk_full":true}"#), [Impairment::DiskFull]);
+    fn impairment_of_a_later_release_counts_as_one() {
         let later = r#"{"impairments":["log_stalled","overheated"]}"#;
-        assert_eq!(impairments(later), [Impairment::LogStalled, Impairment::Unknown]);
+        let report: Report = serde_json::from_str(later).unwrap();
+        assert_eq!(report.impairments, [Impairment::LogStalled, Impairment::Unknown]);
     }
 
     #[test]
-    fn version_is_known_for_every_member_that_responds() {
-        let version = |json: &'static str| ReportOutcome::read(Ok(json.into())).version();
-        assert_eq!(version(r#"{"version":"0.4.0"}"#).as_deref(), Some("0.4.0"));
-        assert_eq!(version(r#"{"version":"0.1.0"}"#).as_deref(), Some("0.3 or older"));
-        assert_eq!(ReportOutcome::Unsupported.version().as_deref(), Some("0.3 or older"));
-        assert_eq!(ReportOutcome::Unreachable.version(), None);
-    }
-
-    #[test]
-    fn member_that_does_not_support_reports_is_not_unreachable() {
-        let refused =
-            Error::Internal("peer request 19 is not supported by this release".to_owned());
-        for known in [Err(refused), Ok(Bytes::new()), Ok(vec![b' '; 5000].into())] {
-            assert_eq!(ReportOutcome::read(known), ReportOutcome::Unsupported);
+    fn member_without_a_usable_report_is_unreachable() {
+        for response in [Err(Error::Timeout), Ok(Bytes::new()), Ok(vec![b' '; 5000].into())] {
+            assert_eq!(ReportOutcome::read(response), ReportOutcome::Unreachable);
         }
-        assert_eq!(ReportOutcome::read(Err(Error::Timeout)), ReportOutcome::Unreachable);
     }
 }

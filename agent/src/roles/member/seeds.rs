@@ -15,7 +15,7 @@ const FILE_BYTES_MAX: u64 = 64 << 10;
 /// Maximum number of seeds per round; the rest are ignored.
 const SEEDS_MAX: usize = 64;
 
-/// The first word of a line with a removed member's name. Releases before 0.6 read such a line as a comment.
+/// The first word of a line with a removed member's name.
 const REMOVED: &str = "#!removed";
 
 /// Returns a source of the seeds from the flag and from the file, which is reread on every call.

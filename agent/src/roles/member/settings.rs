@@ -121,7 +121,6 @@ pub fn raft(
         sheds_clients: config.sheds_clients,
         disk: raft::DiskSettings {
             log_dir: config.wal_dir.clone(),
-            compresses: config.tuning.compresses_data,
             batching: storage::Batching {
                 delay: config.tuning.batch_interval,
                 rows: config.tuning.batch_rows_max,

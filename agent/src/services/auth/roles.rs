@@ -15,19 +15,16 @@ use store::{AuthOp, ROOT};
 use super::change::{check_name, propose};
 use crate::member::identify::auth::Access;
 use crate::member::{Member, decode};
-use crate::services::limits;
 use transport::rpc::frame::Frame;
 use transport::rpc::status::Failure;
 
 /// Answers an `AuthRoleAddRequest`.
 ///
 /// # Errors
-/// `RoleEmpty`, `RoleAlreadyExist`, `RequestTooLarge` for a name that is too long, and those of
-/// [`limits::check_new_role`] and of a proposal.
+/// `RoleEmpty`, `RoleAlreadyExist`, `RequestTooLarge` for a name that is too long, and those of a proposal.
 pub async fn add(member: &Member, access: &Access, raw: Bytes) -> Result<Frame, Failure> {
     let AuthRoleAddRequest { name } = decode(raw)?;
     check_name(&name)?;
-    Box::pin(limits::check_new_role(member, &name)).await?;
     let header = propose(member, access, AuthOp::RoleAdd { name: name.clone() }).await?;
     tracing::info!(role = name, "added a role");
     Ok(Frame::encode(&AuthRoleAddResponse { header }))

@@ -1,7 +1,7 @@
 //! Sets and removes limits.
 
 use api::Error;
-use api::limits::{LIMITS_MAX, Limit, LimitTarget, LimitValues, ROLE_PREFIX};
+use api::limits::{LIMITS_MAX, Limit, LimitTarget, LimitValues};
 use client::limits::LimitSetResponse;
 use store::Op;
 use tonic::Code;
@@ -11,9 +11,6 @@ use super::invalid;
 use super::list::no_effect;
 use crate::member::Member;
 use crate::member::identify::auth::Access;
-
-/// Roles that plain RoleAdd calls may accumulate for one target.
-const ROLES_PER_TARGET_MAX: usize = 16;
 
 /// In whose name a limit is changed.
 #[derive(Clone, Copy, Debug)]
@@ -27,7 +24,7 @@ pub enum Requester<'a> {
 /// Puts `limit` in force.
 ///
 /// # Errors
-/// `InvalidArgument`; `FailedPrecondition` if a member lacks support or there are [`LIMITS_MAX`] limits;
+/// `InvalidArgument`; `FailedPrecondition` if there are [`LIMITS_MAX`] limits;
 /// `PermissionDenied`; those of a proposal.
 pub async fn set_limit(
     member: &Member,
@@ -37,15 +34,13 @@ pub async fn set_limit(
     limit.check().map_err(invalid)?;
     requester.catch_up(member).await?;
     check_count(member, &limit.target)?;
-    let (previous, had_rows) =
-        member.store.read(|store| (store.limits().get(&limit.target), store.limits().has_rows()));
-    let is_change = previous != Some(limit.values);
-    if is_change {
+    let previous = member.store.read(|store| store.limits().get(&limit.target));
+    if previous != Some(limit.values) {
         requester.propose(member, limit.clone()).await?;
         tracing::info!(limit = %limit.target, values = ?limit.values, "set a limit");
     }
     let no_effect = no_effect(member, &limit.target).to_owned();
-    Ok(LimitSetResponse { previous, no_effect, ends_rollback: is_change && !had_rows })
+    Ok(LimitSetResponse { previous, no_effect })
 }
 
 /// Removes the limit of `target`, if there is one, and returns its values.
@@ -66,28 +61,6 @@ pub async fn remove_limit(
     Ok(previous)
 }
 
-/// Checks a RoleAdd of a reserved name, with which the tools of release 0.5 copy a limit. Any other name passes.
-///
-/// # Errors
-/// As [`set_limit`].
-pub async fn check_new_role(member: &Member, name: &str) -> Result<(), Failure> {
-    if !name.starts_with(ROLE_PREFIX) {
-        return Ok(());
-    }
-    let (Limit { target, .. }, _) = Limit::from_role_name(name).map_err(invalid)?;
-    member.node.read_index().await?;
-    let roles = member.store.read(|store| store.limits().roles(&target));
-    if roles.iter().any(|(_, role)| role == name) {
-        return Err(Error::RoleAlreadyExist.into());
-    }
-    if roles.len() >= ROLES_PER_TARGET_MAX {
-        return Err(refusal(&format!(
-            "{target} already has {ROLES_PER_TARGET_MAX} roles; use quoratectl limit set, which deletes the old roles"
-        )));
-    }
-    check_count(member, &target)
-}
-
 impl Requester<'_> {
     /// Waits for all acknowledged changes, which may have revoked the root role.
     async fn catch_up(self, member: &Member) -> Result<(), Error> {
@@ -99,7 +72,6 @@ impl Requester<'_> {
     }
 
     async fn propose(self, member: &Member, limit: Limit) -> Result<(), Failure> {
-        member.node.check_limit_support().await.map_err(|error| refusal(error.text()))?;
         let op = Op::Limit(Box::new(limit));
         match self {
             Self::Client(access) => member.propose(access, member.command_of(access, op)?).await?,
@@ -114,13 +86,10 @@ fn check_count(member: &Member, target: &LimitTarget) -> Result<(), Failure> {
         .store
         .read(|store| store.limits().len() >= LIMITS_MAX && store.limits().get(target).is_none());
     if is_full {
-        return Err(refusal(&format!(
-            "the cluster has the maximum of {LIMITS_MAX} limits; remove one first"
-        )));
+        let text = format!(
+            "etcdserver: cannot change the limit: the cluster has the maximum of {LIMITS_MAX} limits; remove one first"
+        );
+        return Err(Failure::new(Code::FailedPrecondition, text));
     }
     Ok(())
-}
-
-fn refusal(reason: &str) -> Failure {
-    Failure::new(Code::FailedPrecondition, format!("etcdserver: cannot change the limit: {reason}"))
 }

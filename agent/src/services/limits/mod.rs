@@ -15,7 +15,7 @@ use transport::rpc::caller::Caller;
 use transport::rpc::frame::Frame;
 use transport::rpc::status::Failure;
 
-pub use self::change::{Requester, check_new_role, remove_limit, set_limit};
+pub use self::change::{Requester, remove_limit, set_limit};
 pub use self::list::{answer_peer, list, list_for_cluster};
 use crate::member::identify::auth::Access;
 use crate::member::{Member, decode};

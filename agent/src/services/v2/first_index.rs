@@ -1,8 +1,8 @@
 //! Keeps index 0 from clients, to which "watch after 0" means "from now on".
 //!
 //! A tree without writes is reported at index 1, and the first write is preceded by a hidden one that takes that
-//! index. The hidden write is an ordinary command, so earlier releases apply it in the same way. It is not made at
-//! bootstrap or for a read, because any v2 write rules out a rollback to release 0.1.
+//! index. The hidden write is an ordinary command. It is not made at bootstrap or for a read, so a cluster that
+//! does not use the v2 API stores nothing for it.
 
 use store::Op;
 use store::v2::auth_paths::place;
@@ -26,12 +26,6 @@ pub(super) fn reservation(member: &Member, request: &Request) -> Option<Op> {
         let write = Write::Create(place(&[]), New { directory: true, ..New::default() });
         Op::V2(Request { at: request.at, write })
     })
-}
-
-/// Where a watch from `since` starts. A member of an earlier release makes no hidden write, so a watch after the
-/// reported index of an unused tree must include that index.
-pub(super) fn watch_start(member: &Member, since: Index) -> Index {
-    if since == RESERVED.next() && is_unused(member) { RESERVED } else { since }
 }
 
 fn is_unused(member: &Member) -> bool {

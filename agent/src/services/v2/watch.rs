@@ -5,7 +5,6 @@ use std::sync::Arc;
 use store::v2::{Error, Event, Index, Wait};
 
 use super::access::{Permission, Principal, RequestedKeys};
-use super::first_index::watch_start;
 use crate::member::Member;
 use crate::member::admit::caller_limits::WatchOrigin;
 use crate::member::model::identity::ClientIdentity;
@@ -45,7 +44,6 @@ impl Watching {
             return Err(api::Error::TooManyRequests.into());
         }
         let _slot = member.reserve_watch(client, WatchOrigin::New)?;
-        let since = since.map(|since| watch_start(member, since));
         let (path, recursive) = (&keys.path, keys.recursive);
         let wait = waiters.wait(&member.store, path, recursive, since)?;
         let watched = match super::before_hidden_name(path.as_str()) {

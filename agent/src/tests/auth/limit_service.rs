@@ -1,7 +1,7 @@
 //! Setting, listing and removing limits, and what others learn about them.
 
 use api::etcdserverpb::alarm_request::AlarmAction;
-use api::etcdserverpb::{AlarmRequest, AlarmType, AuthRoleAddRequest};
+use api::etcdserverpb::{AlarmRequest, AlarmType};
 use api::limits::{LIMITS_MAX, Limit, LimitTarget, LimitValues};
 use api::v2_backup::V2Query;
 use client::details::{FindingsRequest, FindingsResponse};
@@ -79,16 +79,12 @@ async fn limit_on_a_user_says_if_it_can_match_nobody() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn reserved_roles_are_validated_and_bounded_and_can_always_be_removed() {
+async fn limit_that_is_stored_as_roles_can_always_be_removed() {
     let world = AuthFixture::start(&[]).await;
     let root = world.nobody();
-    let refused =
-        async |name: String| root.refused(Method::RoleAdd, &AuthRoleAddRequest { name }).await;
-    assert!(refused("quorate-limit/x".to_owned()).await.contains("invalid limit"));
     for age in 0..16 {
         root.add_role(&keys(0).role_name(u64::MAX - age)).await;
     }
-    assert!(refused(keys(0).role_name(1)).await.contains("already has 16 roles"));
     assert_eq!(remove(&root).await, Some(0));
     root.put("/secret/a").await.expect("no limit");
     world.stop().await;

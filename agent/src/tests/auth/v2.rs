@@ -157,7 +157,7 @@ async fn queued_v2_write_is_refused_after_its_permission_is_revoked() {
 async fn an_upgrade_does_not_open_keys_to_guests() {
     let world = AuthFixture::start(&[]).await;
     enable_v2(&world, ANONYMOUS).await;
-    // The format that earlier releases stored.
+    // The switch as old data has it.
     let switch = Path::root().child("_\u{1}auth").child("enabled");
     let old = Write::Set(switch, New { value: "true".into(), ..New::default() });
     assert!(

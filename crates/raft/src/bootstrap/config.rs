@@ -75,8 +75,6 @@ pub struct DiskSettings {
     pub log_dir: Option<PathBuf>,
     /// When rows are committed to the database.
     pub batching: storage::Batching,
-    /// Compress new data also in a directory that an earlier release created.
-    pub compresses: bool,
 }
 
 impl Config {

@@ -11,11 +11,10 @@ use store::MemberId;
 use tokio::time::{Instant, timeout_at};
 
 use crate::consensus::Shared;
-use crate::consensus::command_support;
 use crate::consensus::leadership::Leadership;
 use crate::model::codec::Wire;
 use crate::model::participation::Action;
-use crate::peer::{CAN_LEAD, CHECK_DISKS, KNOWS_COMMAND, Kind, LinkError, SAVED_VOTE, TRUSTS_FOR};
+use crate::peer::{CAN_LEAD, CHECK_DISKS, Kind, LinkError, PING, SAVED_VOTE, TRUSTS_FOR};
 
 /// Pause before retrying on the next leader. Same as etcd's pause for lease renewals.
 const RETRY_PAUSE: Duration = Duration::from_millis(50);
@@ -85,10 +84,7 @@ impl Shared {
         payload: Bytes,
     ) -> Result<Bytes, Error> {
         match method {
-            KNOWS_COMMAND if payload == command_support::LINEAGE_QUERY => {
-                return Ok(self.confirm_lineage());
-            }
-            KNOWS_COMMAND => return Ok(command_support::answer(&self.local.releases, &payload)),
+            PING => return Ok(self.answer_ping(&payload)),
             CAN_LEAD => return Ok(self.can_lead().to_bytes()),
             CHECK_DISKS => return Ok(self.check_before_removal().await.to_bytes()),
             SAVED_VOTE => return self.saved_vote(),

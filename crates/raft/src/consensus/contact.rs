@@ -22,6 +22,7 @@ use crate::consensus::peer_progress::LagTracker;
 use crate::model::codec::Wire;
 use crate::model::participation::Restriction;
 use crate::peer::high_water::HighWaterMark;
+use crate::peer::message::EchoResponse;
 
 /// Echo requests per election timeout, so that a dead connection is replaced before the followers that wait on it
 /// for heartbeats start an election.
@@ -67,15 +68,12 @@ async fn monitor_peer(shared: Arc<Shared>, id: u64) -> u64 {
         let response = shared.pool.requests(id).echo(pause).await;
         let answers = response.is_some();
         lags.completed(answers);
-        let mut payload = response.unwrap_or_default();
-        let applied = u64::parse(&mut payload).ok();
-        match applied {
-            Some(applied) => note_applied(&shared, id, applied, &mut lags),
-            None => shared.peer_progress.record_silence(id),
-        }
-        if let Some(applied) = applied {
-            shared.service.peers.record(id, applied, payload, shared.log_end());
+        if let Ok(response) = EchoResponse::parse(&mut response.unwrap_or_default()) {
+            note_applied(&shared, id, response.applied, &mut lags);
+            shared.service.peers.record(id, response, shared.log_end());
             shared.local.path(id).check_quiet(asked_at, shared.election_timeout);
+        } else {
+            shared.peer_progress.record_silence(id);
         }
         if answers {
             shared.local.traffic(id).answered();

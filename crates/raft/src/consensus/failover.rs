@@ -18,7 +18,7 @@ use openraft::raft::TransferLeaderRequest;
 use crate::consensus::Shared;
 use crate::model::codec::Wire;
 use crate::model::types::Vote;
-use crate::peer::{LinkError, TRUSTS_FOR};
+use crate::peer::TRUSTS_FOR;
 
 /// Followers start their elections in turn, with this many turns per election timeout.
 const TURNS: u32 = 25;
@@ -83,21 +83,16 @@ impl Shared {
         trusted_for(self.election_timeout).as_millis() as u64
     }
 
-    /// Asks the leader whether its lease may be released early. That is not allowed if the leader runs release
-    /// 0.1, which does not know this request, or has a longer election timeout. Returns false if there was no
-    /// response.
+    /// Asks the leader whether its lease may be released early. That is not allowed if the leader has a longer
+    /// election timeout. Returns false if there was no response.
     async fn ask_leader_of(&self, term: u64, leader: u64) -> bool {
         let limit = self.election_timeout;
-        match tokio::time::timeout(limit, self.call(leader, TRUSTS_FOR, Bytes::new(), limit)).await
-        {
-            Ok(Ok(mut answer)) => {
-                if u64::parse(&mut answer).is_ok_and(|ms| ms <= self.trusts_for_ms()) {
-                    self.failover.allowed_in.store(term, Ordering::Release);
-                }
-                true
-            }
-            outcome => matches!(outcome, Ok(Err(LinkError::Failed(_)))),
+        let call = self.call(leader, TRUSTS_FOR, Bytes::new(), limit);
+        let Ok(Ok(mut answer)) = tokio::time::timeout(limit, call).await else { return false };
+        if u64::parse(&mut answer).is_ok_and(|ms| ms <= self.trusts_for_ms()) {
+            self.failover.allowed_in.store(term, Ordering::Release);
         }
+        true
     }
 
     /// Returns the current vote if the leader has closed its connections and no longer relies on this member.

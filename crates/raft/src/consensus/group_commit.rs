@@ -30,8 +30,8 @@ const TAKEN_MAX: usize = 4_096;
 /// A command to be appended to this member's log.
 pub(crate) struct Proposal {
     pub(crate) command: Command,
-    /// If set, the command is accepted only while this member is the leader of that term.
-    pub(crate) term: Option<u64>,
+    /// The command is accepted only while this member is the leader of that term.
+    pub(crate) term: u64,
     /// The leader has decided on the command itself, from its applied state.
     pub(crate) is_leaders_decision: bool,
     /// Called if the command certainly did not enter the log.
@@ -132,7 +132,6 @@ impl GroupCommitTask {
         for (number, proposal) in (1..).zip(group.drain(..)) {
             let Proposal { mut command, term, is_leaders_decision, refuse } = proposal;
             if is_leaders_decision {
-                assert!(term.is_some(), "a leader's decision is not bound to its term");
                 command = revocations.narrow(command, |id| shared.local.hooks.is_lease_expired(id));
             }
             let revoking = revocations.track(&command);
@@ -148,11 +147,7 @@ impl GroupCommitTask {
                     refuse();
                 }
             });
-            let write = shared.raft.write(command).responder(responder);
-            let write = match term {
-                Some(term) => write.with_leader(term),
-                None => write,
-            };
+            let write = shared.raft.write(command).responder(responder).with_leader(term);
             write.await.map_err(|_| Error::Stopped)?;
         }
         Ok(())

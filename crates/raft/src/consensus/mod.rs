@@ -3,7 +3,6 @@
 mod backlog;
 mod calls;
 pub(crate) mod candidacy;
-mod command_support;
 pub(crate) mod contact;
 pub(crate) mod departure;
 #[cfg(test)]
@@ -12,6 +11,7 @@ pub(crate) mod failover;
 pub(crate) mod forks;
 pub(crate) mod group_commit;
 pub(crate) mod guard;
+mod identity;
 pub(crate) mod leader_transfer;
 pub(crate) mod leadership;
 mod members;
@@ -31,5 +31,5 @@ mod snapshot_shortage;
 mod successor;
 pub(crate) mod suspension;
 
-pub(crate) use command_support::LineageSupport;
+pub(crate) use identity::RecordedIdentity;
 pub(crate) use shared::Shared;

@@ -31,21 +31,10 @@ enum ProposalRoute {
     To(LeaderConnection),
 }
 
-impl ProposalRoute {
-    /// Whether the leader can restrict a command to one term. Members of release 0.1 cannot.
-    fn keeps_to_term(&self) -> bool {
-        match self {
-            Self::Here | Self::AsLeader => true,
-            Self::To(leader) => leader.keeps_to_term(),
-        }
-    }
-}
-
 impl Shared {
     /// Proposes a command and waits until it is applied on this member. Returns [`Error::NotProposed`] only if the
     /// command certainly did not enter a leader's log before the deadline.
     pub(crate) async fn propose(&self, mut command: Command) -> Outcome {
-        self.check_command_support(&command).await?;
         let deadline = Instant::now() + self.request_timeout;
         self.admit(&command, deadline).await?;
         let term = self.leadership.borrow().term;
@@ -113,10 +102,9 @@ impl Shared {
         if !self.local.may(Action::Propose) {
             return Err(Error::HasLeft);
         }
-        let only_in = way.keeps_to_term().then_some(term);
         let waiters = &self.local.machine.waiters;
         let mut waiting =
-            waiters.register(command.id(), command.memory_bytes(), deadline, only_in)?;
+            waiters.register(command.id(), command.memory_bytes(), deadline, Some(term))?;
         // Sending blocks, and so starts the timer, only if a queue is full.
         let sent = Box::pin(timeout_at(deadline, self.send(command, way, term))).await;
         match (way, sent) {
@@ -147,18 +135,17 @@ impl Shared {
         let sequence = command.id().sequence;
         let refuse = Box::new(move || machine.waiters.not_proposed(sequence));
         let is_leaders_decision = matches!(way, ProposalRoute::AsLeader);
-        let proposal =
-            Proposal { command: command.clone(), term: Some(term), is_leaders_decision, refuse };
+        let proposal = Proposal { command: command.clone(), term, is_leaders_decision, refuse };
         self.group_commit.propose(proposal).await.map(|()| true)
     }
 
     /// Proposes a command that a peer forwarded. Only a rejection gets a response, because the peer applies the
-    /// command itself. With a `term`, the command is accepted only while this member is the leader of that term.
+    /// command itself. The command is accepted only while this member is the leader of `term`.
     pub(crate) async fn propose_for_peer(
         self: &Arc<Self>,
         number: u64,
         encoded: Bytes,
-        term: Option<u64>,
+        term: u64,
         replies: mpsc::Sender<Frame>,
     ) {
         let refuse = move || {

@@ -17,7 +17,6 @@ use crate::consensus::Shared;
 use crate::model::codec::Wire;
 use crate::model::participation::Action;
 use crate::model::types::{StoredMembership, TypeConfig, Vote};
-use crate::peer::releases::Release;
 use crate::peer::{LinkError, SAVED_VOTE};
 
 /// A read index, and the members known to have followed its leader after the read arrived.
@@ -84,14 +83,12 @@ impl Shared {
         self.leader_read_index().await
     }
 
-    /// Asks the other voters until the quorum is reached. Gives up at the first that has another vote or runs an
-    /// earlier release, because the rest may never respond.
+    /// Asks the other voters until the quorum is reached. Gives up at the first that has another vote or refuses,
+    /// because the rest may never respond.
     async fn ask_voters(&self, quorum: &mut ReadQuorum) {
-        // Requests to a silent voter would pile up on its connection. Release 0.1 has no echo that shows silence.
-        let responds = |id: &u64| {
-            self.local.releases.of(*id) == Some(Release::Later)
-                && self.local.unanswered(*id).is_some_and(|it| it < self.election_timeout)
-        };
+        // Requests to a silent voter would pile up on its connection.
+        let responds =
+            |id: &u64| self.local.unanswered(*id).is_some_and(|it| it < self.election_timeout);
         let ask = |id| async move {
             (id, self.call_peer(id, SAVED_VOTE, Bytes::new(), self.election_timeout).await)
         };
@@ -154,6 +151,6 @@ mod tests {
         for saved in [Vote::new(8, 3), Vote::new_committed(8, 1), Vote::new_committed(6, 1)] {
             assert!(!is_reached(&[&[1, 2, 3]], &[2], saved), "{saved}");
         }
-        assert_eq!(parse_vote(Bytes::new()), None, "the request of an earlier release");
+        assert_eq!(parse_vote(Bytes::new()), None, "a request without a vote");
     }
 }

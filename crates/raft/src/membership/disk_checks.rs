@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use api::Error;
 use bytes::Bytes;
 use futures::future::join_all;
 use tokio::time::{Instant, sleep, timeout_at};
@@ -24,7 +23,7 @@ const RETRY_PAUSE: Duration = Duration::from_millis(100);
 /// The result of asking one voter to check its disks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum DiskCheck {
-    /// The disks work, or the voter runs a release before 0.5, which has no such check.
+    /// The disks work.
     Sound,
     /// The voter reports a fault or sheds its clients, or is alive and does not report in time.
     Impaired,
@@ -36,8 +35,7 @@ impl DiskCheck {
     fn of(response: Result<Bytes, LinkError>) -> Self {
         match response.map(|mut payload| Condition::parse(&mut payload)) {
             Ok(Ok(condition)) if condition.is_impaired() => Self::Impaired,
-            // Only a release that does not know the method responds with `Internal`. The text varies by release.
-            Ok(Ok(_)) | Err(LinkError::Failed(Error::Internal(_))) => Self::Sound,
+            Ok(Ok(_)) => Self::Sound,
             Ok(Err(_)) | Err(_) => Self::Unknown,
         }
     }
@@ -90,17 +88,17 @@ impl Controller {
 mod tests {
     use std::io::ErrorKind;
 
+    use api::Error;
+
     use super::*;
 
     #[test]
-    fn only_the_error_of_an_earlier_release_counts_as_sound() {
-        let unsupported = "peer request 211 is not supported by this release".to_owned();
-        let of_earlier_release = LinkError::Failed(Error::Internal(unsupported));
-        assert_eq!(DiskCheck::of(Err(of_earlier_release)), DiskCheck::Sound);
+    fn failed_request_never_counts_as_sound() {
         for error in [
             LinkError::NotSent(ErrorKind::ConnectionRefused.into()),
             LinkError::Unknown("the connection was lost"),
             LinkError::Failed(Error::Stopped),
+            LinkError::Failed(Error::Internal("a fault".to_owned())),
         ] {
             assert_eq!(DiskCheck::of(Err(error)), DiskCheck::Unknown);
         }

@@ -297,13 +297,7 @@ impl Controller {
         let membership = self.shared.membership();
         let urls = membership.get_node(&member).into_iter().flat_map(|peer| &peer.peer_urls);
         let probes = urls.filter_map(|url| PeerAddress::parse(url)).map(async |address| {
-            classify(
-                self.survey(&address).await,
-                &address,
-                self.shared.local.cluster,
-                member,
-                mover,
-            )
+            classify(self.survey(&address).await, self.shared.local.cluster, member, mover)
         });
         join_all(probes).await.into_iter().max().unwrap_or(OldAddress::Vacated)
     }
@@ -457,16 +451,8 @@ impl Controller {
         found: Discovered,
         presence: Option<Presence>,
     ) -> Option<ObservedMember> {
-        let running = match presence.map(|presence| presence.holding) {
-            Some(DiskState::Running(running)) => running,
-            Some(_) => return None,
-            None => Running::default(),
-        };
-        // Release 0.1 does not identify the responding member.
-        let is_there = |url: &String| PeerAddress::parse(url).as_ref() == Some(&address);
-        let listed = found.members.iter().find(|member| member.peer_urls.iter().any(is_there));
-        let member =
-            found.responder.map(|responder| responder.member).or(listed.map(|listed| listed.id))?;
+        let DiskState::Running(running) = presence?.holding else { return None };
+        let member = found.responder?.member;
         if found.cluster != self.shared.local.cluster {
             return None;
         }
@@ -477,7 +463,6 @@ impl Controller {
 /// Classifies the response from the old address of `member`. `mover` is the ID of the process that asks to move it.
 fn classify(
     answer: io::Result<(Discovered, Option<Presence>)>,
-    address: &PeerAddress,
     cluster: u64,
     member: u64,
     mover: Option<u64>,
@@ -506,23 +491,12 @@ fn classify(
         let is_mover = mover.is_some() && running.process == mover;
         return if is_mover { OldAddress::Own } else { OldAddress::Occupied };
     }
-    // Release 0.1 does not say which member answers; it is most likely the one that it lists there.
-    let is_anonymous_member = disk.is_none() && responder.is_none() && !found.members.is_empty();
-    let others = found.members.iter().filter(|listed| listed.id != member);
-    let is_taken_over = others
-        .flat_map(|other| &other.peer_urls)
-        .any(|url| PeerAddress::parse(url).as_ref() == Some(address));
-    if is_anonymous_member && !is_taken_over {
-        return OldAddress::Occupied;
-    }
     OldAddress::Vacated
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::lineage::Lineage;
-    use crate::peer::DiscoveredMember;
 
     #[tokio::test(start_paused = true)]
     async fn another_spelling_is_no_move_and_another_address_is_one_at_once() {
@@ -544,30 +518,5 @@ mod tests {
         assert!(is_renamed("db-2.kv", "db-2.kv"));
         assert!(!is_renamed("db-2.kv", "kv-2.kv"));
         assert!(!is_renamed("kv-2", "kv-2") && !is_renamed("127.0.0.2", "127.0.0.2"));
-    }
-
-    #[test]
-    fn a_first_release_member_is_the_original_unless_it_lists_another_member_at_the_address() {
-        const OLD: &str = "http://127.0.0.1:1";
-        let address = PeerAddress::parse(OLD).expect("a URL");
-        let with_second_at = |url| {
-            let members = [(1, OLD), (2, url)].map(|(id, url): (u64, &str)| DiscoveredMember {
-                id,
-                peer_urls: vec![url.to_owned()],
-                is_pinned: true,
-            });
-            let (members, lineage) = (members.to_vec(), Lineage::default());
-            let found = Discovered {
-                cluster: 7,
-                members,
-                removed: vec![],
-                responder: None,
-                lineage,
-                history: None,
-            };
-            classify(Ok((found, None)), &address, 7, 1, Some(9))
-        };
-        assert_eq!(with_second_at("http://127.0.0.1:2"), OldAddress::Occupied);
-        assert_eq!(with_second_at(OLD), OldAddress::Vacated);
     }
 }

@@ -91,18 +91,7 @@ pub(crate) struct RemovalReply {
     is_under_way: bool,
 }
 
-impl Wire for RemovalReply {
-    fn put(&self, buffer: &mut BytesMut) {
-        self.verdict.put(buffer);
-        self.is_under_way.put(buffer);
-    }
-    /// Release 0.1 sends and reads only the verdict.
-    fn parse(bytes: &mut Bytes) -> Result<Self, DecodeError> {
-        let verdict = RemovalVerdict::parse(bytes)?;
-        let is_under_way = if bytes.is_empty() { false } else { bool::parse(bytes)? };
-        Ok(Self { verdict, is_under_way })
-    }
-}
+wire_struct!(RemovalReply { verdict, is_under_way });
 
 wire_struct!(RemovalRequest { member, reason, is_self_requested });
 

@@ -10,7 +10,7 @@ use tokio::time::timeout;
 use super::Controller;
 use super::admission::Liveness;
 use crate::model::codec::Wire;
-use crate::peer::{KNOWS_COMMAND, LinkError, REACHES};
+use crate::peer::{PING, REACHES};
 
 /// Timeout of a ping.
 const PING_TIMEOUT: Duration = Duration::from_secs(1);
@@ -58,16 +58,16 @@ impl Controller {
         Reachability::of(&join_all(findings).await)
     }
 
-    /// Whether `target` responds to this member. An error response counts, because release 0.1 sends one.
+    /// Whether `target` responds to this member.
     pub(crate) async fn ping(&self, target: u64) -> bool {
         if target == self.shared.local.member {
             return true;
         }
-        let asking = self.shared.call_peer(target, KNOWS_COMMAND, Bytes::new(), PING_TIMEOUT);
-        matches!(timeout(PING_TIMEOUT, asking).await, Ok(Ok(_) | Err(LinkError::Failed(_))))
+        let asking = self.shared.call_peer(target, PING, Bytes::new(), PING_TIMEOUT);
+        matches!(timeout(PING_TIMEOUT, asking).await, Ok(Ok(_)))
     }
 
-    /// Sends a request from the leader to another member. `None` if it is unresponsive or does not know the method.
+    /// Sends a request from the leader to another member. `None` if it is unresponsive.
     pub(super) async fn ask<W: Wire>(&self, member: u64, method: u8, payload: Bytes) -> Option<W> {
         if self.liveness_of(member) == Liveness::Silent {
             return None;

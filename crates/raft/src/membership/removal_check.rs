@@ -39,8 +39,7 @@ pub(crate) async fn ask_seeds_when_forgotten(shared: Arc<Shared>, seeds: SeedSou
         let answers: Vec<_> = join_all(asked).await.into_iter().flatten().collect();
         let cluster = shared.local.cluster;
         for (at, found) in answers.iter().filter(|(_, found)| found.cluster != cluster) {
-            let other =
-                OtherCluster { cluster: found.cluster, history: Some(Box::new(found.history())) };
+            let other = OtherCluster { cluster: found.cluster, history: Box::new(found.history()) };
             shared.local.meet_at_seed(&other, at);
         }
         let is_rejected = answers.iter().any(|(_, found)| knows_another_disk(found, cluster))

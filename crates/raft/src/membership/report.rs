@@ -7,7 +7,6 @@ use futures::future::join_all;
 
 use super::Controller;
 use crate::model::codec::wire_struct;
-use crate::model::condition::LogSpeed;
 use crate::peer::REPORT;
 
 /// A member's own settings and state.
@@ -16,19 +15,19 @@ pub(crate) struct VoterReport {
     /// After a removal, the member rejoins automatically.
     pub(super) rejoins: bool,
     pub(super) is_paused: bool,
-    /// The member's log had a slow fsync recently. Leaders before 0.6 read this.
-    pub(super) was_slow: bool,
+    /// Always false. The byte holds its place in the message.
+    pub(super) reserved: bool,
     pub(super) desired_size: Option<u64>,
 }
 
-wire_struct!(VoterReport { rejoins, is_paused, was_slow, desired_size });
+wire_struct!(VoterReport { rejoins, is_paused, reserved, desired_size });
 
 impl Controller {
     pub(crate) fn report(&self) -> VoterReport {
         VoterReport {
             rejoins: self.is_self_managing,
             is_paused: self.config.is_paused,
-            was_slow: self.shared.service.log_speed() != LogSpeed::Fast,
+            reserved: false,
             desired_size: self.config.platform.borrow().desired_size.map(|size| size as u64),
         }
     }

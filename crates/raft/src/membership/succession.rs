@@ -12,7 +12,7 @@ use store::{Command, Op};
 use thiserror::Error;
 use tokio::time::{Instant, sleep};
 
-use crate::consensus::{LineageSupport, Shared};
+use crate::consensus::{RecordedIdentity, Shared};
 use crate::model::codec::Wire;
 use crate::model::conflict::{CONFLICT_WAIT, describe_conflict};
 use crate::model::operation::Record;
@@ -56,11 +56,6 @@ pub enum ChoiceError {
         /// The older cluster.
         older: u64,
     },
-    /// A member would ignore the decision, and go on serving.
-    #[error(
-        "a member of this cluster runs a release before 0.6, and cannot give way; upgrade that member first"
-    )]
-    EarlierRelease,
     /// The decision could not be committed.
     #[error(transparent)]
     Proposal(#[from] Error),
@@ -108,8 +103,7 @@ pub(crate) async fn tend_lineage(shared: Arc<Shared>) {
     }
 }
 
-/// Returns true if this member leads a cluster that still has no identity. A member of an earlier release would drop
-/// the identity, and assign another one after its upgrade.
+/// Returns true if this member leads a cluster that still has no identity.
 async fn assign_identity(shared: &Shared) -> bool {
     let has_identity = shared.local.machine.membership.read().lineage.record.identity.is_some();
     if has_identity || !shared.leadership.borrow().is_self {
@@ -118,9 +112,12 @@ async fn assign_identity(shared: &Shared) -> bool {
     if !shared.leads_for_certain() {
         return true;
     }
-    let LineageSupport::Complete(known) = shared.lineage_support().await else { return true };
-    // Another member has the identity if only this one was rolled back to an earlier release.
-    let identity = known.unwrap_or_else(|| HexId(rand::random()));
+    let identity = match shared.recorded_identity().await {
+        // This member's data was last written by a release that did not store the identity.
+        RecordedIdentity::Known(identity) => identity,
+        RecordedIdentity::Missing => HexId(rand::random()),
+        RecordedIdentity::Unconfirmed => return true,
+    };
     amend(shared, Amendment::Identify(identity)).await.is_err()
 }
 
@@ -131,7 +128,7 @@ async fn ask_other_clusters(shared: &Shared) -> Option<(u64, Meeting)> {
         let other = other_cluster_at(&local.dialer, &address, local.cluster).await?;
         local.meet(&other, std::slice::from_ref(&address))?;
         let history = history_with_log(shared);
-        let meeting = history.weigh(other.history.as_deref()?);
+        let meeting = history.weigh(&other.history);
         let rival = Rival {
             member: HexId(local.member),
             agent: shared.presence().agent,
@@ -195,9 +192,6 @@ async fn concede_without_writes(shared: &Shared) {
                 .local
                 .record_successor(KnownCluster { cluster, peer_urls: rival.agent.peer_urls });
         }
-        return;
-    }
-    if shared.lineage_support().await == LineageSupport::Lacking {
         return;
     }
     tracing::warn!(
@@ -283,9 +277,6 @@ pub(crate) async fn choose_cluster(shared: &Shared, chosen: u64) -> Result<Choic
         let found = conflicts.iter().find(|(rival, _)| cluster_of(rival).0 == chosen);
         let (rival, meeting) =
             found.ok_or(ChoiceError::UnknownCluster { chosen, own: cluster, older })?;
-        if shared.lineage_support().await == LineageSupport::Lacking {
-            return Err(ChoiceError::EarlierRelease);
-        }
         (concession_to(rival, &own, Some(rival.member)), meeting.other_writes)
     };
     amend(shared, amendment).await?;
@@ -298,7 +289,7 @@ pub(crate) async fn choose_cluster(shared: &Shared, chosen: u64) -> Result<Choic
 }
 
 async fn amend(shared: &Shared, amendment: Amendment) -> Result<(), Error> {
-    // Earlier releases read only this record, which changes nothing: there is no open operation before or after it.
+    // The command's format begins with a record. This one changes nothing: no operation is open before or after it.
     let no_change = Record { expected: None, next: None };
     let body = [no_change.to_bytes(), amendment.to_bytes()].concat();
     let id = shared.local.machine.waiters.next_id();

@@ -52,7 +52,7 @@ pub(crate) trait Wire: Sized {
 }
 
 /// Implements [`Wire`] for a struct whose encoding is all its fields, in the listed order. That order is the format
-/// on disk and on the wire, so it must never change. A field that earlier releases omit needs a handwritten `parse`.
+/// on disk and on the wire, so it must never change. An optional last field needs a handwritten `parse`.
 macro_rules! wire_struct {
     ($name:ident { $($field:ident),+ $(,)? }) => {
         impl $crate::model::codec::Wire for $name {

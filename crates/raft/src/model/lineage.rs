@@ -22,7 +22,7 @@ pub struct Lineage {
     pub parents: Vec<u64>,
     /// The members of the superseded clusters that have not rejoined.
     pub missing: Vec<MissingMember>,
-    /// Releases before 0.6 have only the fields above.
+    /// Absent from data that was stored before release 0.6.
     pub record: Record,
 }
 
@@ -89,7 +89,7 @@ fn newest<T>(mut all: Vec<T>, count_max: usize) -> Vec<T> {
 
 wire_struct!(MissingMember { id, peer_urls });
 
-/// Always encoded last, and omitted if empty: earlier releases stop reading before it.
+/// Always encoded last, and omitted if empty.
 impl Wire for Lineage {
     fn put(&self, buffer: &mut BytesMut) {
         if *self != Self::default() {

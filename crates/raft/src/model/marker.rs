@@ -64,7 +64,7 @@ pub(crate) struct Marker {
     /// The cluster was begun from old data, and has not served clients yet.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_quarantined: bool,
-    /// Written by a leader of release 0.6 or later.
+    /// The cluster's ancestry. A stored marker may lack it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) lineage: Option<Ancestry>,
 }

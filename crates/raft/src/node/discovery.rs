@@ -60,7 +60,7 @@ fn bootstrap_status_for(
         return BootstrapStatus::None;
     }
     let InitialMemberIdentity { cluster, member: from, incarnation } = *initial_member;
-    let hello = Hello { cluster, from, incarnation, to: local.member, answers_echo: false };
+    let hello = Hello { cluster, from, incarnation, to: local.member };
     let was_there = members.get_node(&from).is_none_or(|peer| {
         // The member has published its client URLs, but its incarnation has not been recorded yet.
         let names = || local.machine.store.read(|store| store.members());

@@ -60,7 +60,7 @@ impl IncomingSnapshot {
         let writer = blocking(|| shared.local.machine.receive())?;
         let index = meta.last_log_id.map_or(0, |id| id.index);
         let received = &shared.local.traffic(from).snapshots_received;
-        let transfer = received.begin(MemberId(from), index, bytes_expected);
+        let transfer = received.begin(MemberId(from), index, Some(bytes_expected));
         Ok(Self { shared, vote, meta, writer, transfer, later })
     }
 
@@ -86,7 +86,7 @@ impl IncomingSnapshot {
     fn failed(&self, error: BackendError) -> io::Error {
         let TransferProgress { bytes, bytes_expected, .. } = self.transfer.progress();
         if let BackendError::DiskFull { path } = &error
-            && self.shared.snapshot_space.ran_out(bytes, Instant::now())
+            && self.shared.snapshot_space.ran_out(Instant::now())
         {
             tracing::error!(
                 path = %path.display(), bytes, bytes_expected, retry_after_s = RETRY_AFTER.as_secs(),

@@ -45,7 +45,6 @@ use crate::model::hooks::Hooks;
 use crate::model::participation::{Action, Restriction};
 use crate::model::types::Peer;
 use crate::peer::PeerListener;
-use crate::peer::releases::keep_releases;
 use crate::peer::snapshot_space::SnapshotSpace;
 use crate::peer::{InstallLock, LinkPool, LocalMember, Notice, keep_notes};
 use crate::state_machine::Machine;
@@ -89,7 +88,6 @@ impl Node {
         local.restrict(Restriction::NotCaughtUp, true);
         let pause = config.controller_config.timers.note_pause();
         let notes = config.join.is_some().then(|| keep_notes(local.clone(), pause));
-        let releases = keep_releases(local.clone(), config.election_timeout / 4);
         let log_store = opened.log_store.recording(local.load_history(&opened.log)?);
         let waiting = machine.clone();
         let (called, calls) = mpsc::channel(CALLS_QUEUED_MAX);
@@ -174,7 +172,6 @@ impl Node {
         tasks.spawn_boxed(make_snapshots(shared.clone(), log_limits));
         tasks.spawn_boxed(answer_calls(controller.clone(), calls));
         tasks.spawn_boxed(announce_addresses(controller.clone()));
-        tasks.spawn_boxed(releases);
         if let Some((join, notes)) = config.join.zip(notes) {
             tasks.spawn_boxed(notes);
             tasks.spawn_boxed(note_peers(shared.clone()));

@@ -150,15 +150,6 @@ impl Node {
         Box::pin(self.shared.propagate())
     }
 
-    /// Checks that every member can apply a change of a limit. A member that is down passes if its last handshakes showed support, or
-    /// if the table has a limit already.
-    ///
-    /// # Errors
-    /// `Unimplemented` for a member of an earlier release, and `Unavailable` for one that is down. The text names it.
-    pub async fn check_limit_support(&self) -> Result<(), Error> {
-        self.shared.check_limit_support().await
-    }
-
     /// Returns a unique ID for a new command of this member.
     pub fn next_command_id(&self) -> CommandId {
         self.shared.local.machine.waiters.next_id()

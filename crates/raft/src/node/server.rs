@@ -29,9 +29,10 @@ use crate::node::discovery;
 use crate::peer::PeerListener;
 use crate::peer::connection::written;
 use crate::peer::frame::{self, Frame, Kind, PREFACE};
+use crate::peer::high_water::LogSummary;
 use crate::peer::listener::{Caller, ConnectionChecks, first_frame};
 use crate::peer::message as wire;
-use crate::peer::message::{HandshakeRejection, Hello, Method};
+use crate::peer::message::{EchoResponse, HandshakeRejection, Hello, Method};
 use crate::peer::opening::OpenedConnection;
 use crate::peer::recall::ProposalCounter;
 use crate::peer::socket::{ReadHalf, WriteHalf, split};
@@ -123,8 +124,7 @@ async fn exchange(
             return answer_page(&controller.shared, &mut stream, &first).await;
         }
         ConnectionPurpose::CalledBack(hello, number) => {
-            let (is_called_back, answers_echo) = (true, hello.answers_echo);
-            let opened = OpenedConnection { stream, number, is_called_back, answers_echo };
+            let opened = OpenedConnection { stream, number, is_called_back: true };
             controller.shared.local.path(hello.from).is_called_back(number, opened);
             return Ok(());
         }
@@ -256,11 +256,8 @@ async fn accept_handshake(
 ) -> io::Result<Hello> {
     let hello = Hello::parse(&mut payload).map_err(io::Error::other)?;
     shared.local.check(Action::Connect)?;
-    // Pinning a peer seen for the first time writes a file.
-    let checked = host::task::blocking(|| shared.local.check_peer(&hello));
-    match checked.and_then(|()| shared.local.hear_log_summary(hello.from, payload.clone())) {
+    match shared.local.check_handshake(&hello, payload) {
         Ok(()) => {
-            shared.local.record_release(&hello, payload);
             let answer = shared.local.hello(hello.from);
             frame::write(stream, &Frame::new(Kind::Welcome, 0, answer)).await?;
             Ok(hello)
@@ -381,34 +378,32 @@ impl Session {
                 let reply = self.replies.send(Frame::new(Kind::Reply, number, answer));
                 reply.await.map_err(|_| io::ErrorKind::BrokenPipe.into())
             }
-            Kind::Propose | Kind::ProposeInTerm => {
+            Kind::Propose => {
                 if !self.tally.take() {
                     let reason = "the peer's proposals have moved to another connection";
                     return Err(io::Error::new(io::ErrorKind::ConnectionAborted, reason));
                 }
                 let (mut command, replies) = (frame.payload, self.replies.clone());
-                let term = match frame.kind {
-                    Kind::Propose => None,
-                    _ => Some(u64::parse(&mut command).map_err(io::Error::other)?),
-                };
+                let term = u64::parse(&mut command).map_err(io::Error::other)?;
                 self.shared.propose_for_peer(frame.number, command, term, replies).await;
                 Ok(())
             }
             Kind::Echo => {
                 // The first echo on a replaced connection is empty, and the handshake's summary still holds.
                 if !frame.payload.is_empty() {
-                    let heard = self.shared.local.hear_log_summary(self.from, frame.payload);
+                    let summary =
+                        LogSummary::parse(&mut frame.payload.clone()).map_err(io::Error::other)?;
+                    let heard = self.shared.local.hear_log_summary(self.from, summary);
                     heard.map_err(|it| io::Error::other(it.text))?;
                 }
                 self.shared.local.path(self.from).is_heard_over(&self.replies);
-                let applied = self.shared.local.machine.applied_index().unwrap_or_default();
-                let (condition, log_speed) =
-                    (self.shared.condition(), self.shared.service.log_speed());
-                let headroom = self.shared.headroom_bytes().to_bytes();
-                let response =
-                    [applied.to_bytes(), condition.to_bytes(), log_speed.to_bytes(), headroom]
-                        .concat();
-                let reply = Frame::new(Kind::Reply, frame.number, response.into());
+                let response = EchoResponse {
+                    applied: self.shared.local.machine.applied_index().unwrap_or_default(),
+                    condition: self.shared.condition(),
+                    log_speed: self.shared.service.log_speed(),
+                    headroom_bytes: self.shared.headroom_bytes(),
+                };
+                let reply = Frame::new(Kind::Reply, frame.number, response.to_bytes());
                 self.replies.send(reply).await.map_err(|_| io::ErrorKind::BrokenPipe.into())
             }
             Kind::Recall => {

@@ -103,8 +103,6 @@ pub(crate) struct Connection {
     tasks: [AbortHandle; 2],
     /// See [`OpenedConnection::number`].
     number: u64,
-    /// See [`super::message::Hello::answers_echo`], of the other end.
-    pub(crate) answers_echo: bool,
     /// See [`OpenedConnection::is_called_back`].
     pub(crate) is_called_back: bool,
     /// Several links use this connection, because an expired certificate prevents new ones.
@@ -121,8 +119,7 @@ pub(crate) struct State {
     unanswered_bytes: AtomicU64,
     /// The last echo of [`State::is_dead`]: when it was sent, and when its response is overdue.
     quiet_echo: Mutex<Option<(Instant, Instant)>>,
-    /// `None` if the peer does not respond to echoes.
-    echo_queue: Option<mpsc::WeakSender<Frame>>,
+    echo_queue: mpsc::WeakSender<Frame>,
     next: AtomicU64,
     traffic: Arc<Traffic>,
     notices: Notices,
@@ -147,7 +144,7 @@ impl Connection {
             heard: Mutex::new(Instant::now()),
             unanswered_bytes: AtomicU64::new(0),
             quiet_echo: Mutex::default(),
-            echo_queue: opened.answers_echo.then(|| queue.downgrade()),
+            echo_queue: queue.downgrade(),
             next: AtomicU64::new(1),
             traffic,
             notices,
@@ -164,9 +161,8 @@ impl Connection {
         let tasks = [reading.abort_handle(), writing.abort_handle()];
         let is_called_back = opened.is_called_back;
         path.is_used(InUse { state: Arc::downgrade(&state), tasks: tasks.clone(), is_called_back });
-        let (number, answers_echo) = (opened.number, opened.answers_echo);
         let is_shared = AtomicBool::new(false);
-        Self { queue, state, tasks, number, answers_echo, is_called_back, is_shared }
+        Self { queue, state, tasks, number: opened.number, is_called_back, is_shared }
     }
 
     /// Closes the socket and discards the frames that are still queued.
@@ -184,16 +180,13 @@ impl Connection {
         Arc::ptr_eq(&self.state, state)
     }
 
-    /// Whether this connection has carried proposals and the peer can report how many it accepted.
+    /// Whether this connection has carried proposals, of which the peer can report how many it accepted.
     pub(crate) fn can_be_recalled(&self) -> bool {
-        self.answers_echo && !self.state.proposals.is_empty()
+        !self.state.proposals.is_empty()
     }
 
     /// Asks the peer how many proposals it accepted from the `lost` connection, and has the rest proposed again.
     pub(crate) async fn recall(&self, lost: &Self) {
-        if !self.answers_echo {
-            return;
-        }
         // Without a response the clients keep waiting, because their proposals may have arrived.
         let Ok(asked) = self.send(Kind::Recall, lost.number.to_bytes()).await else { return };
         let Ok(mut answer) = reply(asked, RECALL_TIMEOUT).await else { return };
@@ -223,12 +216,10 @@ impl Connection {
         Ok(receiver)
     }
 
-    /// Queues an echo whose response is ignored. Does nothing for release 0.1, or if the queue is full or closed.
+    /// Queues an echo whose response is ignored. Does nothing if the queue is full or closed.
     pub(super) fn probe(&self) {
-        if self.answers_echo {
-            let number = self.state.next.fetch_add(1, Ordering::Relaxed);
-            let _ = self.queue.try_send(Frame::new(Kind::Echo, number, Bytes::new()));
-        }
+        let number = self.state.next.fetch_add(1, Ordering::Relaxed);
+        let _ = self.queue.try_send(Frame::new(Kind::Echo, number, Bytes::new()));
     }
 
     /// Queues a message that has no reply.
@@ -278,7 +269,7 @@ impl State {
 
     /// Queues an echo whose response is only recorded. Returns false if the queue is full or closed.
     fn send_echo(&self) -> bool {
-        let Some(queue) = self.echo_queue.as_ref().and_then(mpsc::WeakSender::upgrade) else {
+        let Some(queue) = self.echo_queue.upgrade() else {
             return false;
         };
         let Ok(slot) = queue.try_reserve() else { return false };
@@ -457,7 +448,6 @@ mod tests {
             stream: Stream::Plain(Socket::Tcp(stream)),
             number: 1,
             is_called_back: false,
-            answers_echo: false,
         };
         let path = Path::default();
         let connection = Connection::start(opened, &path, Arc::new(|_| ()), traffic.clone());

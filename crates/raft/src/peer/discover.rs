@@ -13,7 +13,7 @@ use tokio::io::AsyncWriteExt;
 
 use super::dial::Dialer;
 use super::frame::{self, Frame, Kind, PREFACE};
-use super::message::HandshakeRejection;
+use super::message::{HandshakeRejection, OtherCluster};
 use super::presence::{Presence, TAG};
 use crate::model::codec::{DecodeError, Wire, wire_struct};
 use crate::model::lineage::Lineage;
@@ -34,34 +34,16 @@ pub struct Discovered {
     pub members: Vec<DiscoveredMember>,
     /// The IDs of removed members.
     pub removed: Vec<u64>,
-    /// The responding member. Release 0.1 omits this.
+    /// The responding member. `None` from a process that neither runs raft nor is an initial member.
     pub responder: Option<Responder>,
     /// The clusters that this one was recovered from.
     pub lineage: Lineage,
-    /// Sent by a running member of release 0.6 or later.
+    /// Sent by a member that runs raft.
     pub history: Option<Box<History>>,
 }
 
 /// Follows the cluster ID in a discovery request whose sender decides by [`History::meet`].
 pub(super) const COMPARES_HISTORIES: &[u8] = &[1];
-
-/// A cluster that may have replaced the caller's.
-pub(crate) struct OtherCluster {
-    pub(crate) cluster: u64,
-    /// `None` if a release before 0.6 has declared that it is the successor.
-    pub(crate) history: Option<Box<History>>,
-}
-
-impl OtherCluster {
-    pub(super) fn of_rejection(rejection: HandshakeRejection) -> Option<Self> {
-        Some(Self { cluster: rejection.successor_cluster?, history: rejection.history })
-    }
-
-    /// Whether it declares itself the successor of `cluster`.
-    pub(crate) fn replaces(&self, cluster: u64) -> bool {
-        self.history.as_ref().is_none_or(|history| history.replaces(cluster))
-    }
-}
 
 /// How an initial member with an empty data directory identifies itself in a discovery request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -162,7 +144,7 @@ impl Wire for Responder {
     }
 }
 
-/// The speaker and the lineage come last and without flags: release 0.1 stops reading before them.
+/// The responder, the lineage and the history come last and without flags.
 impl Wire for Discovered {
     fn put(&self, buffer: &mut BytesMut) {
         self.cluster.put(buffer);
@@ -191,7 +173,7 @@ impl Wire for Discovered {
 }
 
 impl Discovered {
-    /// The history of the responding cluster, as far as its release reports one.
+    /// The history of the responding cluster, or what its lineage shows if the response has none.
     pub(crate) fn history(&self) -> History {
         let recorded = || self.lineage.record.history(self.cluster, Mark::default());
         self.history.as_deref().cloned().unwrap_or_else(recorded)
@@ -202,8 +184,7 @@ impl Discovered {
         self.history().replaces(cluster)
     }
 
-    /// Whether the responding cluster awaits the first start of this initial member. Release 0.1 reports only
-    /// which members have a known incarnation.
+    /// Whether the responding cluster awaits the first start of this initial member.
     pub(crate) fn expects(&self, initial_member: MemberId) -> bool {
         match self.responder.map(|responder| responder.bootstrap_status) {
             Some(BootstrapStatus::Expected | BootstrapStatus::Recorded) => true,
@@ -263,7 +244,7 @@ pub(crate) async fn discover_as(
     Discovered::parse(&mut payload).map_err(io::Error::other)
 }
 
-/// Like [`discover_as`], and also returns the state of the peer's disk, unless its release does not report that.
+/// Like [`discover_as`], and also returns the state of the peer's disk, unless it is an initial member that does not heal itself.
 ///
 /// # Errors
 /// As [`discover_at`].
@@ -324,12 +305,10 @@ pub(crate) async fn other_cluster_at(
     match response.kind {
         Kind::Reply => {
             let found = Discovered::parse(&mut response.payload).ok()?;
-            let history = Some(Box::new(found.history()));
+            let history = Box::new(found.history());
             (found.cluster != cluster).then_some(OtherCluster { cluster: found.cluster, history })
         }
-        Kind::Refused => {
-            OtherCluster::of_rejection(HandshakeRejection::parse(&mut response.payload).ok()?)
-        }
+        Kind::Refused => HandshakeRejection::parse(&mut response.payload).ok()?.successor,
         _ => None,
     }
 }

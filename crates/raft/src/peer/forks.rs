@@ -66,17 +66,14 @@ pub(crate) struct HistoryReport {
 wire_struct!(HistoryReport { leads, history });
 
 impl ForkStatus {
-    /// Updates the status from a peer's report, and returns the fork index if the peer must be refused. Earlier
-    /// releases send no report. Pure.
+    /// Updates the status from a peer's report, and returns the fork index if the peer must be refused. Pure.
     fn compare(
         &mut self,
         (own, role): (&LogHistory, QuorumRole),
         peer: MemberId,
-        report: Option<&HistoryReport>,
+        report: &HistoryReport,
     ) -> Option<u64> {
-        let Some(HistoryReport { leads, history }) = report else {
-            return self.peers.get(&peer).copied().or(self.fenced_at);
-        };
+        let HistoryReport { leads, history } = report;
         if let Some(index) = own.fork_index(history) {
             self.record(role, peer, *leads, index);
             return Some(index);
@@ -195,7 +192,7 @@ impl ForkDetector {
     ///
     /// A disk that was rolled back can vote twice, and so elect two leaders in one term. Neither vote outranks the
     /// other, so the follower would reject every append. A vote of the next term makes this member step down. That is
-    /// safe only if the follower has reported a history that agrees with this member's; earlier releases report none.
+    /// safe only if the follower has reported a history that agrees with this member's.
     pub(crate) fn resolve_rejection(&self, follower: u64, own: Vote, other: Vote) -> Vote {
         if other.partial_cmp(&own).is_some() || !self.peer_commits.lock().contains_key(&follower) {
             return other;
@@ -253,7 +250,7 @@ impl LocalMember {
     pub(crate) fn check_history(
         &self,
         peer: u64,
-        report: Option<&HistoryReport>,
+        report: &HistoryReport,
     ) -> Result<(), HandshakeRejection> {
         let forks = &self.forks;
         let (own, role, mut fork) = (forks.history.lock().clone(), *forks.role.lock(), None);
@@ -267,11 +264,7 @@ impl LocalMember {
             );
             return Err(HandshakeRejection::new(text));
         }
-        let Some(HistoryReport { leads, history }) = report else {
-            // The peer may have been downgraded since its last report.
-            commits.remove(&peer);
-            return Ok(());
-        };
+        let HistoryReport { leads, history } = report;
         if let Some(committed) = history.committed()
             && commits.len() < PEERS_MAX
         {
@@ -284,7 +277,7 @@ impl LocalMember {
     }
 
     /// Whether an append puts an entry of a newer term at an index that this member has applied. openraft would
-    /// acknowledge it without comparing. This covers the time between two echoes, and leaders of earlier releases.
+    /// acknowledge it without comparing. This covers the time between two echoes.
     pub(crate) fn overwrites_applied(
         &self,
         from: u64,

@@ -49,7 +49,6 @@ pub(crate) enum Kind {
     SnapshotBegin = 14,
     SnapshotChunk = 15,
     SnapshotEnd = 16,
-    Propose = 20,
     ProposeFailed = 21,
     ReadIndex = 22,
     Call = 23,
@@ -57,7 +56,7 @@ pub(crate) enum Kind {
     Echo = 25,
     CallBack = 26,
     Recall = 27,
-    ProposeInTerm = 28,
+    Propose = 28,
     Reply = 100,
     Failure = 101,
 }
@@ -65,7 +64,7 @@ pub(crate) enum Kind {
 impl Kind {
     /// Whether a frame of this kind forwards a command to the leader.
     pub(crate) fn is_proposal(self) -> bool {
-        matches!(self, Self::Propose | Self::ProposeInTerm)
+        self == Self::Propose
     }
 
     /// What a member must be allowed to do in order to send or answer a frame of this kind.
@@ -95,7 +94,6 @@ impl Kind {
             Kind::SnapshotBegin,
             Kind::SnapshotChunk,
             Kind::SnapshotEnd,
-            Kind::Propose,
             Kind::ProposeFailed,
             Kind::ReadIndex,
             Kind::Call,
@@ -103,7 +101,7 @@ impl Kind {
             Kind::Echo,
             Kind::CallBack,
             Kind::Recall,
-            Kind::ProposeInTerm,
+            Kind::Propose,
             Kind::Reply,
             Kind::Failure,
         ];

@@ -8,7 +8,6 @@
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use bytes::Bytes;
 use host::task::blocking;
 use parking_lot::Mutex;
 use storage::{BootRecord, Incarnation, LogPosition, MembershipStatus};
@@ -18,7 +17,7 @@ use super::forks::HistoryReport;
 use super::message::HandshakeRejection;
 use super::pool::LocalMember;
 use crate::log::to_position;
-use crate::model::codec::{Wire, wire_struct};
+use crate::model::codec::wire_struct;
 use crate::model::participation::{Action, Restriction};
 
 /// Marks kept: far more than a cluster has members.
@@ -49,6 +48,14 @@ impl HighWaterMark {
     }
 }
 
+/// What a member tells a peer about the log, in a handshake and in an echo.
+pub(crate) struct LogSummary {
+    marks: Vec<HighWaterMark>,
+    report: HistoryReport,
+}
+
+wire_struct!(LogSummary { marks, report });
+
 /// The highest marks that this member has heard of.
 #[derive(Default)]
 pub(crate) struct HighWaterMarks {
@@ -72,11 +79,6 @@ impl HighWaterMarks {
             format!("{:016x} {} {}\n", mark.member, mark.incarnation, mark.index)
         };
         self.marks().iter().map(line).collect()
-    }
-
-    /// The marks in their wire encoding.
-    fn encoded(&self) -> Bytes {
-        self.marks().to_bytes()
     }
 
     pub(crate) fn retain(&self, keep: impl Fn(u64) -> bool) {
@@ -106,16 +108,16 @@ impl HighWaterMarks {
 
 impl LocalMember {
     /// The high-water marks and the log history, as every handshake carries them.
-    pub(crate) fn log_summary(&self) -> Bytes {
-        [self.high_water.encoded(), self.forks.report().to_bytes()].concat().into()
+    pub(crate) fn log_summary(&self) -> LogSummary {
+        LogSummary { marks: self.high_water.marks(), report: self.forks.report() }
     }
 
     /// As [`Self::log_summary`], with only the newest terms, as every echo carries them.
-    pub(crate) fn recent_log_summary(&self) -> Bytes {
-        [self.high_water.encoded(), self.forks.recent_report().to_bytes()].concat().into()
+    pub(crate) fn recent_log_summary(&self) -> LogSummary {
+        LogSummary { marks: self.high_water.marks(), report: self.forks.recent_report() }
     }
 
-    /// Processes a peer's [`Self::log_summary`]. Earlier releases send only the marks, or nothing.
+    /// Processes a peer's [`Self::log_summary`].
     ///
     /// # Errors
     /// When the histories have forked, or this member's disk was rolled back. In the second case the member is
@@ -123,15 +125,14 @@ impl LocalMember {
     pub(crate) fn hear_log_summary(
         &self,
         peer: u64,
-        mut payload: Bytes,
+        summary: LogSummary,
     ) -> Result<(), HandshakeRejection> {
-        let mut marks = Vec::<HighWaterMark>::parse(&mut payload).unwrap_or_default();
-        let report = HistoryReport::parse(&mut payload).ok();
+        let LogSummary { mut marks, report } = summary;
         // First, because the marks of another history say nothing about this one.
-        self.check_history(peer, report.as_ref())?;
+        self.check_history(peer, &report)?;
         // A member does not store its own mark: no peer needs to receive it from this member.
         for own in marks.extract_if(.., |mark| mark.member == self.member) {
-            let term = report.as_ref().and_then(|it| it.history.committed_term_at(own.index));
+            let term = report.history.committed_term_at(own.index);
             self.compare_log_with(own, term);
         }
         marks.retain(|mark| !self.machine.is_removed(mark.member));
@@ -168,7 +169,7 @@ impl LocalMember {
         let last = format!("{} {held}", last.term);
         let noted = blocking(|| {
             self.data_dir.set_boot_record(BootRecord::RolledBack, Some(&last))?;
-            // For a start that does not read the record: a plain one, or that of an earlier release.
+            // For a start without self-healing, which does not read the record.
             self.data_dir.retire(MembershipStatus::Removed)
         });
         if let Err(error) = noted {
@@ -182,6 +183,7 @@ impl LocalMember {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::model::codec::Wire;
 
     fn mark(member: u64, disk: u8, index: u64) -> HighWaterMark {
         HighWaterMark { member, incarnation: Incarnation([disk; 16]), index }
@@ -206,7 +208,7 @@ mod tests {
         let water = HighWaterMarks::default();
         water.raise((0..1000).map(|member| mark(member, 7, member)));
         assert_eq!(water.marks().len(), MARKS_MAX);
-        assert_eq!(Vec::parse(&mut water.encoded()), Ok(water.marks()));
+        assert_eq!(Vec::parse(&mut water.marks().to_bytes()), Ok(water.marks()));
         assert!(water.lines().lines().filter_map(HighWaterMark::of_line).eq(water.marks()));
     }
 }

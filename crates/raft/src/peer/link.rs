@@ -56,23 +56,13 @@ pub(crate) struct LeaderConnection {
 }
 
 impl LeaderConnection {
-    /// Whether the leader can restrict a proposal to one term.
-    pub(crate) fn keeps_to_term(&self) -> bool {
-        self.connection.answers_echo
-    }
-
-    /// Sends a command; false when it certainly did not go out. A leader that [`Self::keeps_to_term`]
-    /// takes it only while it leads in `term`.
+    /// Sends a command; false when it certainly did not go out. The leader takes it only while it leads in `term`.
     pub(crate) async fn propose(&self, command: &Command, term: u64) -> bool {
         let (sequence, encoded) = (command.id().sequence, command.encoded());
-        let sent = if self.keeps_to_term() {
-            let mut payload = BytesMut::with_capacity(size_of::<u64>() + encoded.len());
-            term.put(&mut payload);
-            payload.put_slice(encoded);
-            self.connection.notify(Kind::ProposeInTerm, sequence, payload.freeze()).await
-        } else {
-            self.connection.notify(Kind::Propose, sequence, encoded.clone()).await
-        };
+        let mut payload = BytesMut::with_capacity(size_of::<u64>() + encoded.len());
+        term.put(&mut payload);
+        payload.put_slice(encoded);
+        let sent = self.connection.notify(Kind::Propose, sequence, payload.freeze()).await;
         if sent.is_err() {
             self.traffic.send_failed();
         }
@@ -93,7 +83,7 @@ impl Link {
     }
 
     /// Returns `None` unless the peer responds to an echo, within `patience` or else on a new connection. The payload
-    /// is empty if the only evidence is an open connection.
+    /// is empty if the only evidence is a new connection.
     ///
     /// If the new connection works and the first response is still missing a little later, the first connection is
     /// dead. All connections to the peer are then abandoned, because they share its route. On a CPU-starved machine
@@ -106,10 +96,6 @@ impl Link {
             connection = self.stop_sharing(&connection, opened).await;
         }
         self.opener.path().set_fallback(&connection);
-        if !connection.answers_echo {
-            // Release 0.1 has no echo, so an open connection is the only evidence.
-            return Some(Bytes::new());
-        }
         let began = Instant::now();
         let asking = async {
             let answer = connection.send(Kind::Echo, self.opener.marks()).await.ok()?;
@@ -150,9 +136,9 @@ impl Link {
         connection
     }
 
-    /// The peer's applied index. `None` if the peer cannot be reached, or runs release 0.1. The caller bounds the wait.
+    /// The peer's applied index. `None` if the peer cannot be reached. The caller bounds the wait.
     pub(crate) async fn applied_index(&self) -> Option<u64> {
-        let connection = self.connection().await.ok().filter(|it| it.answers_echo)?;
+        let connection = self.connection().await.ok()?;
         let response = connection.send(Kind::Echo, Bytes::new()).await.ok()?;
         u64::parse(&mut response.await.ok()?.ok()?).ok()
     }

@@ -10,7 +10,8 @@ use openraft::raft::{
 
 use storage::Incarnation;
 
-use crate::model::codec::{DecodeError, Wire};
+use crate::model::codec::{DecodeError, Wire, wire_struct};
+use crate::model::condition::{Condition, LogSpeed};
 use crate::model::types::{Entry, LogId, SnapshotMeta, StoredMembership, TypeConfig, Vote};
 
 type Result<T> = std::result::Result<T, DecodeError>;
@@ -39,10 +40,8 @@ impl Method {
     }
 }
 
-/// Asks whether a member supports a command kind. The request is the kind in 1 byte; the response is 1 or 0.
-/// Release 0.1 responds with an error. If a member ID follows the kind, the response is that member's
-/// [release](super::releases::Release) as the receiver last saw it, or 0.
-pub(crate) const KNOWS_COMMAND: u8 = 206;
+/// Asks whether a member responds, and on request for its [cluster's identity](crate::consensus::RecordedIdentity).
+pub(crate) const PING: u8 = 206;
 
 /// Asks whether a member has the disk space and the sound data that a leader needs. The response is 1 or 0. The number
 /// is among the agent's methods, which must not use it.
@@ -57,13 +56,13 @@ pub(crate) const REPORT: u8 = 208;
 /// Asks a leader for how many milliseconds it relies on a voter's acknowledgement.
 pub(crate) const TRUSTS_FOR: u8 = 209;
 
-/// Asks a voter for the vote on its disk, to confirm a read index. Releases up to 0.3 respond with an error.
+/// Asks a voter for the vote on its disk, to confirm a read index.
 pub(crate) const SAVED_VOTE: u8 = 210;
 
-/// Asks a member to check its disks. The response is its condition. Releases up to 0.4 respond with an error.
+/// Asks a member to check its disks. The response is its condition.
 pub(crate) const CHECK_DISKS: u8 = 211;
 
-/// The handshake message, which identifies both ends.
+/// The start of a handshake, which identifies both ends.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Hello {
     pub(crate) cluster: u64,
@@ -71,73 +70,69 @@ pub(crate) struct Hello {
     /// Identifies the sender's data directory. A directory that was wiped gets a new incarnation.
     pub(crate) incarnation: Incarnation,
     pub(crate) to: u64,
-    /// The sender knows the frames Echo, CallBack and Recall; members of release 0.1 do not, and
-    /// must not get them.
-    pub(crate) answers_echo: bool,
 }
 
-/// The last flag was added later; older releases stop reading before it.
-impl Wire for Hello {
-    fn put(&self, buffer: &mut BytesMut) {
-        self.cluster.put(buffer);
-        self.from.put(buffer);
-        self.incarnation.0.put(buffer);
-        self.to.put(buffer);
-        self.answers_echo.put(buffer);
-    }
-    fn parse(bytes: &mut Bytes) -> Result<Self> {
-        Ok(Self {
-            cluster: u64::parse(bytes)?,
-            from: u64::parse(bytes)?,
-            incarnation: Incarnation(Wire::parse(bytes)?),
-            to: u64::parse(bytes)?,
-            answers_echo: !bytes.is_empty() && bool::parse(bytes)?,
-        })
-    }
+wire_struct!(Hello { cluster, from, incarnation, to });
+
+/// What a member reports about itself in response to an echo.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct EchoResponse {
+    pub(crate) applied: u64,
+    pub(crate) condition: Condition,
+    pub(crate) log_speed: LogSpeed,
+    /// The bytes of entries after `applied` that the member can store without using its reserve.
+    pub(crate) headroom_bytes: u64,
 }
+
+wire_struct!(EchoResponse { applied, condition, log_speed, headroom_bytes });
 
 /// Why a connection is not accepted.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct HandshakeRejection {
     pub(crate) removed: bool,
     pub(crate) text: String,
-    /// Set if the caller's cluster was recovered: the ID of the cluster that supersedes it.
-    pub(crate) successor_cluster: Option<u64>,
-    /// The history of `successor_cluster`, by which the caller decides. Releases before 0.6 neither send nor read it.
-    pub(crate) history: Option<Box<History>>,
+    /// Set if the caller's cluster may have been replaced: the cluster that rejects it.
+    pub(crate) successor: Option<OtherCluster>,
+}
+
+/// A cluster that may have replaced the caller's.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct OtherCluster {
+    pub(crate) cluster: u64,
+    /// What the caller decides by.
+    pub(crate) history: Box<History>,
 }
 
 impl HandshakeRejection {
     /// A rejection after which the caller goes on as before.
     pub(crate) fn new(text: String) -> Self {
-        Self { removed: false, text, successor_cluster: None, history: None }
+        Self { removed: false, text, successor: None }
     }
 }
 
-/// `successor_cluster` was added later. An older release reads only that it was removed, which is also true.
+/// The successor comes last, without a flag.
 impl Wire for HandshakeRejection {
     fn put(&self, buffer: &mut BytesMut) {
         self.removed.put(buffer);
         self.text.put(buffer);
-        if let Some(successor_cluster) = self.successor_cluster {
-            successor_cluster.put(buffer);
-            self.history.iter().for_each(|history| history.put(buffer));
+        if let Some(OtherCluster { cluster, history }) = &self.successor {
+            cluster.put(buffer);
+            history.put(buffer);
         }
     }
     fn parse(bytes: &mut Bytes) -> Result<Self> {
-        Ok(Self {
-            removed: bool::parse(bytes)?,
-            text: String::parse(bytes)?,
-            successor_cluster: if bytes.is_empty() { None } else { Some(u64::parse(bytes)?) },
-            history: if bytes.is_empty() { None } else { Some(Box::new(History::parse(bytes)?)) },
-        })
+        let (removed, text) = (bool::parse(bytes)?, String::parse(bytes)?);
+        if bytes.is_empty() {
+            return Ok(Self { removed, text, successor: None });
+        }
+        let (cluster, history) = (u64::parse(bytes)?, Box::new(History::parse(bytes)?));
+        Ok(Self { removed, text, successor: Some(OtherCluster { cluster, history }) })
     }
 }
 
 impl Wire for Error {
     fn put(&self, buffer: &mut BytesMut) {
-        // `NotProposed` applies to a single step, and other steps of the request may have run. Release 0.1
-        // does not know this error either.
+        // `NotProposed` applies to a single step, and other steps of the request may have run.
         let told = if *self == Self::NotProposed { &Self::Timeout } else { self };
         match told.table_index() {
             Some(index) => u64::from(index).put(buffer),
@@ -279,7 +274,6 @@ pub(crate) fn take_transfer(bytes: &mut Bytes) -> Result<TransferLeaderRequest<T
     Ok(TransferLeaderRequest::new(Vote::parse(bytes)?, u64::parse(bytes)?, Option::parse(bytes)?))
 }
 
-/// Earlier releases ignore `bytes_expected`, which comes last.
 pub(crate) fn put_snapshot_begin(vote: &Vote, meta: &SnapshotMeta, bytes_expected: u64) -> Bytes {
     let mut buffer = BytesMut::new();
     vote.put(&mut buffer);
@@ -289,11 +283,11 @@ pub(crate) fn put_snapshot_begin(vote: &Vote, meta: &SnapshotMeta, bytes_expecte
     buffer.freeze()
 }
 
-pub(crate) fn take_snapshot_begin(bytes: &mut Bytes) -> Result<(Vote, SnapshotMeta, Option<u64>)> {
+pub(crate) fn take_snapshot_begin(bytes: &mut Bytes) -> Result<(Vote, SnapshotMeta, u64)> {
     let vote = Vote::parse(bytes)?;
     let last_log_id = Option::parse(bytes)?;
     let last_membership = StoredMembership::parse(bytes)?;
-    Ok((vote, SnapshotMeta { last_log_id, last_membership }, u64::parse(bytes).ok()))
+    Ok((vote, SnapshotMeta { last_log_id, last_membership }, u64::parse(bytes)?))
 }
 
 pub(crate) fn take_snapshot_response(bytes: &mut Bytes) -> Result<SnapshotResponse<TypeConfig>> {
@@ -319,34 +313,19 @@ mod tests {
         ] {
             assert_eq!(Error::parse(&mut error.to_bytes()), Ok(error));
         }
-        let unknown_to_some = Error::NotProposed.to_bytes();
-        assert_eq!(Error::parse(&mut unknown_to_some.clone()), Ok(Error::Timeout));
+        assert_eq!(Error::parse(&mut Error::NotProposed.to_bytes()), Ok(Error::Timeout));
     }
 
     #[test]
-    fn messages_are_compatible_with_the_first_release() {
-        let incarnation = Incarnation([7; 16]);
-        let hello = Hello { cluster: 1, from: 2, incarnation, to: 3, answers_echo: true };
-        let sent = hello.to_bytes();
-        assert_eq!(Hello::parse(&mut sent.clone()), Ok(hello.clone()));
-        // Release 0.1 reads and writes only these 40 bytes.
-        let first = Hello { answers_echo: false, ..hello };
-        assert_eq!(Hello::parse(&mut sent.slice(..40)), Ok(first));
-    }
-
-    #[test]
-    fn rejection_names_the_recovered_cluster_if_there_is_one() {
-        for (successor_cluster, history) in
-            [(None, None), (Some(7), None), (Some(7), Some(Box::default()))]
-        {
-            let refusal = HandshakeRejection {
-                removed: true,
-                text: "a".to_owned(),
-                successor_cluster,
-                history,
-            };
+    fn rejection_names_the_recovered_cluster_only_with_its_history() {
+        let plain = HandshakeRejection { removed: true, ..HandshakeRejection::new("a".to_owned()) };
+        let successor = Some(OtherCluster { cluster: 7, history: Box::default() });
+        for refusal in [plain.clone(), HandshakeRejection { successor, ..plain.clone() }] {
             assert_eq!(HandshakeRejection::parse(&mut refusal.to_bytes()), Ok(refusal));
         }
+        // Read as a plain removal, this would stop a member without a comparison of the histories.
+        let without_history = [plain.to_bytes(), 7_u64.to_bytes()].concat();
+        assert!(HandshakeRejection::parse(&mut without_history.into()).is_err());
     }
 
     #[test]
@@ -384,7 +363,7 @@ mod tests {
         let ordinary = VoteRequest::new(Vote::new(3, 1), None);
         let transfer = VoteRequest { leadership_transfer_from: Some(leader), ..ordinary };
         let sent = put_vote_request(&transfer);
-        // What released members send and expect: the vote, no last position, and the flag.
+        // The wire format: the vote, no last position, and the flag.
         assert_eq!(sent, [&Vote::new(3, 1).to_bytes()[..], &[0, 1]].concat());
         assert_eq!(take_vote_request(&mut sent.clone(), leader), Ok(transfer));
         for other in [Vote::new_committed(1, 3), Vote::new(2, 3), Vote::new_committed(3, 2)] {

@@ -1,4 +1,4 @@
-//! The peer protocol: how members talk to each other, version 1.
+//! The peer protocol: how members talk to each other.
 //!
 //! A connection opens with eight fixed bytes and a [`message::Hello`] that names both ends, the cluster and the
 //! sender's incarnation. No request is served before that has been verified. Both sides then exchange frames.
@@ -10,6 +10,7 @@ mod discover;
 mod discovery_server;
 pub(crate) mod forks;
 pub(crate) mod frame;
+mod handshake;
 pub(crate) mod high_water;
 pub(crate) mod install;
 mod link;
@@ -24,7 +25,6 @@ mod pool;
 pub(crate) mod presence;
 pub(crate) mod recall;
 mod rejected_caller;
-pub(crate) mod releases;
 mod resolver;
 mod rivals;
 pub(crate) mod snapshot_space;
@@ -38,8 +38,8 @@ pub(crate) use dial::Dialer;
 pub use discover::DiscoverError;
 pub(crate) use discover::Responder;
 pub(crate) use discover::{
-    BootstrapStatus, Discovered, DiscoveredMember, InitialMemberIdentity, OtherCluster, ask,
-    discover, discover_as, discover_at, is_refusal, other_cluster_at, survey,
+    BootstrapStatus, Discovered, DiscoveredMember, InitialMemberIdentity, ask, discover,
+    discover_as, discover_at, is_refusal, other_cluster_at, survey,
 };
 pub(crate) use discovery_server::DiscoveryServer;
 pub use forks::ForkStatus;
@@ -48,7 +48,7 @@ pub(crate) use install::InstallLock;
 pub(crate) use link::{LeaderConnection, Link};
 pub use listener::{PeerListener, ReverseLookup};
 pub(crate) use message::{
-    CAN_LEAD, CHECK_DISKS, KNOWS_COMMAND, Method, REACHES, REPORT, SAVED_VOTE, TRUSTS_FOR,
+    CAN_LEAD, CHECK_DISKS, Method, OtherCluster, PING, REACHES, REPORT, SAVED_VOTE, TRUSTS_FOR,
 };
 pub(crate) use network::NetworkFactory;
 pub(crate) use notes::keep_notes;

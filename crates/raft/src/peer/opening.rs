@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use futures::future::{Either, select};
-use host::task::blocking;
 use tokio::io::AsyncWriteExt;
 
 use super::connection::Connection;
@@ -33,8 +32,6 @@ pub(crate) struct OpenedConnection {
     pub(crate) number: u64,
     /// The peer opened this connection as a call-back.
     pub(crate) is_called_back: bool,
-    /// See [`Hello::answers_echo`], of the other end.
-    pub(crate) answers_echo: bool,
 }
 
 /// Opens connections to one peer. Cheap to clone.
@@ -53,7 +50,7 @@ impl Opener {
 
     /// The payload of an echo request.
     pub(crate) fn marks(&self) -> bytes::Bytes {
-        self.local.recent_log_summary()
+        self.local.recent_log_summary().to_bytes()
     }
 
     pub(crate) fn local(&self) -> &LocalMember {
@@ -133,24 +130,18 @@ impl Opener {
         let answer = frame::read(&mut stream)
             .await?
             .ok_or_else(|| io::Error::from(io::ErrorKind::ConnectionReset))?;
-        let answers_echo = self.check_answer(answer)?.answers_echo;
-        Ok(OpenedConnection { stream, number, is_called_back: false, answers_echo })
+        self.check_answer(answer)?;
+        Ok(OpenedConnection { stream, number, is_called_back: false })
     }
 
-    fn check_answer(&self, answer: Frame) -> io::Result<Hello> {
+    fn check_answer(&self, answer: Frame) -> io::Result<()> {
         let mut payload = answer.payload;
         match answer.kind {
             Kind::Welcome => {
                 let hello = Hello::parse(&mut payload).map_err(io::Error::other)?;
-                // Pinning a peer seen for the first time writes a file.
-                let checked = blocking(|| self.local.check_peer(&hello));
-                checked
-                    .and_then(|()| self.local.hear_log_summary(hello.from, payload.clone()))
-                    .map_err(|refusal| {
-                        io::Error::new(io::ErrorKind::ConnectionRefused, refusal.text)
-                    })?;
-                self.local.record_release(&hello, payload);
-                Ok(hello)
+                self.local.check_handshake(&hello, payload).map_err(|refusal| {
+                    io::Error::new(io::ErrorKind::ConnectionRefused, refusal.text)
+                })
             }
             Kind::Refused => {
                 let refusal = HandshakeRejection::parse(&mut payload).map_err(io::Error::other)?;

@@ -5,7 +5,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use bytes::Bytes;
 use host::task::blocking;
 use parking_lot::{Mutex, Once};
 use storage::{DataDir, Incarnation, KnownCluster, MembershipStatus, PinMismatch};
@@ -15,22 +14,22 @@ use tokio::time::Instant;
 
 use super::connection::Notice;
 use super::dial::Dialer;
-use super::discover::OtherCluster;
 use super::forks::ForkDetector;
 use super::high_water::HighWaterMarks;
 use super::link::Link;
-use super::message::{HandshakeRejection, Hello};
+use super::message::{HandshakeRejection, Hello, OtherCluster};
 use super::path::Path;
-use super::releases::PeerReleases;
 use super::rivals::Rivals;
 use super::traffic::{PeerStats, Traffic};
-use crate::model::codec::Wire;
 use crate::model::hooks::Hooks;
 use crate::model::participation::{Action, Restriction};
 use crate::model::stop_reason::StopReason;
 use crate::model::types::{LogId, Peer, StoredMembership, Vote};
 use crate::model::url::PeerAddress;
 use crate::state_machine::MachineState;
+
+/// Peers whose rejection is logged: far more than a cluster has members.
+const COMPLAINTS_MAX: usize = 64;
 
 /// The error message for a member whose incarnation differs from the one that the cluster has recorded.
 fn other_incarnation(member: u64, pinned: Incarnation) -> String {
@@ -76,7 +75,6 @@ pub(crate) struct LocalMember {
     paths: Mutex<HashMap<u64, Arc<Path>>>,
     pub(crate) high_water: HighWaterMarks,
     pub(crate) forks: ForkDetector,
-    pub(crate) releases: PeerReleases,
     pub(crate) rivals: Rivals,
     /// The witness fences the clusters that this one has replaced, so this one never gives way by itself.
     pub(crate) has_witness: bool,
@@ -120,7 +118,6 @@ impl LocalMember {
             paths,
             high_water: HighWaterMarks::default(),
             forks,
-            releases: PeerReleases::default(),
             rivals: Rivals::default(),
             has_witness: false,
             superseded: Once::new(),
@@ -251,19 +248,6 @@ impl LocalMember {
         stats
     }
 
-    /// The handshake payload for `target`: this member's identity, followed by its log summary.
-    pub(crate) fn hello(&self, target: u64) -> Bytes {
-        let hello = Hello {
-            cluster: self.cluster,
-            from: self.member,
-            incarnation: self.incarnation,
-            to: target,
-            answers_echo: true,
-        };
-        let (enforces_limits, knows_limit_command) = (true.to_bytes(), true.to_bytes());
-        [hello.to_bytes(), self.log_summary(), enforces_limits, knows_limit_command].concat().into()
-    }
-
     /// Where a member is reached.
     pub(crate) fn addresses(&self, target: u64) -> Vec<PeerAddress> {
         let hinted = self.hints.lock().get(&target).cloned().unwrap_or_default();
@@ -325,21 +309,19 @@ impl LocalMember {
         None
     }
 
-    /// The notice for a member of the cluster `theirs`, if this cluster supersedes that cluster. A member of an earlier
-    /// release obeys it without comparing, so it gets the notice only in the cases in which that release sends it.
+    /// The notice for a member of the cluster `theirs`, if this cluster supersedes that cluster.
     pub(super) fn recovery_notice(&self, theirs: u64) -> Option<HandshakeRejection> {
         let is_parent = self.machine.membership.read().lineage.is_recovered_from(theirs);
         (is_parent && self.history().replaces(theirs)).then(|| self.successor_notice(theirs))
     }
 
-    /// A member of an earlier release obeys this notice. A later one compares the histories.
+    /// The notice by which a member of the cluster `theirs` compares the two histories.
     pub(super) fn successor_notice(&self, theirs: u64) -> HandshakeRejection {
         let ours = self.cluster;
         HandshakeRejection {
             removed: true,
             text: format!("cluster {theirs:x} was recovered and is now cluster {ours:x}"),
-            successor_cluster: Some(ours),
-            history: Some(Box::new(self.history())),
+            successor: Some(OtherCluster { cluster: ours, history: Box::new(self.history()) }),
         }
     }
 
@@ -399,17 +381,23 @@ impl LocalMember {
     /// Handles a rejected handshake. A removal or recovery stops this member; other reasons are logged for the
     /// operator.
     pub(crate) fn refused_by(&self, target: u64, refusal: &HandshakeRejection) {
-        if let Some(other) = OtherCluster::of_rejection(refusal.clone()) {
-            self.meet(&other, &self.addresses(target));
+        if let Some(other) = &refusal.successor {
+            self.meet(other, &self.addresses(target));
         } else if refusal.removed {
             return self.handle_removal_notice();
         } else {
             // A cluster that has replaced this one from an older backup does not know this cluster's ID.
             self.ask_about_cluster(&self.addresses(target));
         }
-        if self.may(Action::Vote) && self.complained.lock().insert(target) {
+        if self.may(Action::Vote) && self.is_first_complaint(target) {
             tracing::warn!(peer = %MemberId(target), reason = refusal.text, "peer rejected this member");
         }
+    }
+
+    /// Whether a rejection of or by `peer` is yet to be logged.
+    pub(super) fn is_first_complaint(&self, peer: u64) -> bool {
+        let mut complained = self.complained.lock();
+        complained.len() < COMPLAINTS_MAX && complained.insert(peer)
     }
 }
 
@@ -508,6 +496,7 @@ impl LinkPool {
 mod tests {
     use super::*;
     use crate::harness::{cluster, introduce, leader, until};
+    use crate::model::codec::Wire;
 
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
     async fn removed_member_learns_of_its_removal_from_the_replacement_of_a_peer() {

@@ -1,7 +1,6 @@
 //! The state of a process's data directory, sent with the discovery response on request.
 //!
-//! The request ends with [`TAG`], which earlier releases ignore. A release that supports it starts its response
-//! with the same tag.
+//! The request ends with [`TAG`], and a response that has the state starts with the same tag.
 
 use bytes::{Buf, Bytes, BytesMut};
 use serde::{Deserialize, Serialize};
@@ -76,9 +75,9 @@ pub(crate) struct Running {
     pub(crate) database_bytes: u64,
     /// The bytes that count towards the quota.
     pub(crate) in_use_bytes: u64,
-    /// The voters of its membership. Released versions report none.
+    /// The voters of its membership.
     pub(crate) voters: Vec<ProcessIdentity>,
-    /// The ID and name of each member in its log whose name it knows. Released versions report none.
+    /// The ID and name of each member in its log whose name it knows.
     pub(crate) names: Vec<(u64, String)>,
     /// The cluster serves no clients until this many members vote.
     #[serde(skip_serializing_if = "Option::is_none")]

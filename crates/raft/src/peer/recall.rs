@@ -42,8 +42,8 @@ impl ProposalCounter {
 pub(crate) struct ProposalCounters(Mutex<VecDeque<(u64, Arc<ProposalCounter>)>>);
 
 impl ProposalCounters {
-    /// Begins to count for a connection. Earlier releases may request several call-backs with one number and use
-    /// any one of them, so connections with the same number share their count.
+    /// Begins to count for a connection. A call-back is tried at each of the peer's addresses with one number, so
+    /// connections with the same number share their count.
     pub(crate) fn begin(&self, connection: u64) -> Arc<ProposalCounter> {
         let mut tallies = self.0.lock();
         if let Some((_, tally)) = tallies.iter().find(|(number, _)| *number == connection) {

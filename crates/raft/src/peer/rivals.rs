@@ -14,8 +14,9 @@ use storage::KnownCluster;
 use tokio::time::Instant;
 
 use super::dial::Dialer;
-use super::discover::{OtherCluster, ask};
+use super::discover::ask;
 use super::frame::Kind;
+use super::message::OtherCluster;
 use super::pool::LocalMember;
 use crate::model::codec::{Wire, wire_json};
 use crate::model::marker::ProcessIdentity;
@@ -42,7 +43,7 @@ pub(crate) struct Rival {
 wire_json!(Rival);
 
 impl Rival {
-    /// Sends the report to one member of the newer cluster. Releases before 0.6 close the connection.
+    /// Sends the report to one member of the newer cluster.
     pub(crate) async fn report_to(&self, dialer: &Dialer, address: &PeerAddress) -> io::Result<()> {
         ask(dialer, address, Kind::Rival, self.to_bytes(), REPORT_TIMEOUT).await.map(drop)
     }
@@ -100,7 +101,7 @@ impl LocalMember {
     /// As [`Self::meet`], at an address that may not be a member's. A directory from `snapshot restore` is ignored there:
     /// it may be a copy for a test, at an address that was reassigned.
     pub(crate) fn meet_at_seed(&self, other: &OtherCluster, seed: &PeerAddress) {
-        if other.history.as_ref().is_none_or(|history| history.is_replacement) {
+        if other.history.is_replacement {
             self.meet(other, std::slice::from_ref(seed));
         }
     }
@@ -108,12 +109,10 @@ impl LocalMember {
     /// Stops this member if `other`, which responds at `addresses`, has replaced its cluster. Its next start decides
     /// about the data, from the whole raft log. Returns the meeting if the member goes on instead.
     pub(crate) fn meet(&self, other: &OtherCluster, addresses: &[PeerAddress]) -> Option<Meeting> {
-        if let Some(history) = &other.history {
-            let meeting = self.history().meet(history)?;
-            if meeting.outcome == Outcome::Continue {
-                self.ask_about_cluster(addresses);
-                return Some(meeting);
-            }
+        let meeting = self.history().meet(&other.history)?;
+        if meeting.outcome == Outcome::Continue {
+            self.ask_about_cluster(addresses);
+            return Some(meeting);
         }
         let peer_urls = addresses.iter().map(ToString::to_string).collect();
         self.record_successor(KnownCluster { cluster: other.cluster, peer_urls });

@@ -39,7 +39,7 @@ pub struct TransferProgress {
     pub index: u64,
     /// Bytes transferred so far.
     pub bytes: u64,
-    /// The size of the sender's database, which approximates the total. Earlier releases do not send it.
+    /// The size of the sender's database, which approximates the total. `None` for a catch-up from the raft log.
     pub bytes_expected: Option<u64>,
     /// All bytes have arrived and the receiver is switching to them.
     pub is_installing: bool,

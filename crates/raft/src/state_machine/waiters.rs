@@ -21,7 +21,7 @@ pub(crate) const PROPOSALS_IN_FLIGHT_MAX: usize = 20_000;
 const EXPIRY_PAUSE: Duration = Duration::from_millis(250);
 
 /// A flag in the sequence number that tells the leader that the client writes back to back. It affects only the
-/// group commit delay, so it is harmless if a member of release 0.1 sets it by chance.
+/// group commit delay.
 pub(crate) const BACK_TO_BACK: u64 = 1 << 63;
 
 const SHARDS: usize = 16;

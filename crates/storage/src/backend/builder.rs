@@ -66,7 +66,7 @@ impl DatabaseBuilder {
         fs::create_dir_all(directory)
             .map_err(|error| BackendError::io("making", directory, error))?;
         let path = files::incoming_path(directory, NUMBER);
-        let connection = schema::create(&path, true)
+        let connection = schema::create(&path)
             .and_then(|connection| connection.begin().map(|()| connection))
             .map_err(|error| BackendError::sqlite("making", &path, &error))?;
         let (directory, unfinished) = (directory.to_owned(), UnfinishedFile(path));

@@ -17,16 +17,14 @@ pub(super) const SQLITE_START: &[u8] = b"SQLite format 3\0";
 /// higher one read-only, which would look like a matter of permissions.
 const WRITE_VERSION_AT: usize = 18;
 const WRITE_VERSION_MAX: u8 = 2;
-/// Where the header has `user_version`, which is our format: four bytes, big endian.
-const FORMAT_AT: usize = 60;
 
 const PREFIX: &str = "state-";
 const SUFFIX: &str = ".db";
 const INCOMING_PREFIX: &str = "incoming-";
-/// Releases before 0.6 wrote snapshots to such files.
+/// An old directory may have such files, which held snapshots.
 const SCRATCH_PREFIX: &str = "scratch-";
 const TEMPORARY_SUFFIXES: [&str; 2] = [".db-wal", SHARED_SUFFIX];
-/// Earlier releases also left a file with this suffix next to the active database.
+/// An old directory may also have a file with this suffix next to the active database.
 const SHARED_SUFFIX: &str = ".db-shm";
 
 /// The database of that number.
@@ -102,15 +100,6 @@ pub(super) fn check(directory: &Path) -> Result<(), BackendError> {
     }
 }
 
-/// Whether the active database had the compressed format at its last checkpoint, or is yet to be created.
-pub(super) fn is_compressed(directory: &Path) -> Result<bool, BackendError> {
-    let Some((_, path)) = current_state(directory)? else { return Ok(true) };
-    let start = read_start(&path, FORMAT_AT + size_of::<i32>())?;
-    let format = start.get(FORMAT_AT..).and_then(|bytes| bytes.first_chunk());
-    Ok(format
-        .is_some_and(|bytes| i64::from(i32::from_be_bytes(*bytes)) >= schema::FORMAT_COMPRESSED))
-}
-
 /// The first `bytes` of a file, or all of a shorter one.
 fn read_start(path: &Path, bytes: usize) -> Result<Vec<u8>, BackendError> {
     let mut start = Vec::new();
@@ -167,7 +156,7 @@ pub(super) fn remove_state(directory: &Path, number: u64) -> Result<(), BackendE
 
 fn make_empty(directory: &Path) -> Result<PathBuf, BackendError> {
     let incoming = incoming_path(directory, 1);
-    let connection = schema::create(&incoming, true)
+    let connection = schema::create(&incoming)
         .map_err(|error| BackendError::sqlite("making", &incoming, &error))?;
     drop(connection);
     make_current(directory, &incoming, 1)

@@ -25,10 +25,13 @@ pub(crate) fn directory() -> TempDir {
     tempfile::tempdir().expect("a temporary directory")
 }
 
-/// A directory with an empty database of format 1, as release 0.5 creates it.
-pub(crate) fn uncompressed_directory() -> TempDir {
+/// A directory with an empty database of format 1.
+pub(crate) fn old_directory() -> TempDir {
     let place = directory();
-    schema::create(&files::state_path(place.path(), 1), false).unwrap().close().unwrap();
+    let tables = schema::create(&files::state_path(place.path(), 1)).unwrap();
+    let sql = "DROP TABLE v2_node; DROP TABLE v2_event; DROP TABLE limits; PRAGMA user_version = 1";
+    tables.execute_batch(sql).unwrap();
+    tables.close().unwrap();
     place
 }
 

@@ -38,7 +38,7 @@ pub(super) fn is_plain(path: &Path) -> bool {
     !is_fixed(&member) && !PARTS.iter().any(|part| is_fixed(&member.join(part)))
 }
 
-/// The directories that may hold inactive member directories. Earlier releases used only the data directory.
+/// The directories that may hold inactive member directories. Old archives are only in the data directory.
 pub(super) fn homes(path: &Path) -> [PathBuf; 2] {
     [path.join(MEMBER), path.to_owned()]
 }

@@ -6,7 +6,7 @@
 
 use std::fs;
 use std::io;
-use std::os::unix::fs::{DirBuilderExt, MetadataExt};
+use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
 use linux::files::{self, Access};
@@ -51,10 +51,9 @@ pub(super) fn write(directory: &Path) -> Result<(), DataDirError> {
     let file = directory.join(FILE);
     let failed = |error: io::Error| DataDirError::io("writing", &file, &error);
     match content(&file).map_err(|error| DataDirError::io("reading", &file, &error))? {
-        // Release 0.4, started as root, switches to the owner of this file.
-        Content::Text if is_own(&file) => return Ok(()),
+        Content::Text => return Ok(()),
         Content::Foreign => archive_foreign(&file).map_err(failed)?,
-        Content::Nothing | Content::Text | Content::Sparse => {}
+        Content::Nothing | Content::Sparse => {}
     }
     fs::DirBuilder::new().recursive(true).mode(PRIVATE).create(directory).map_err(failed)?;
     let text = [MARKER_TITLE, EXPLANATION].concat();
@@ -84,11 +83,7 @@ fn content(file: &Path) -> io::Result<Content> {
     })
 }
 
-fn is_own(file: &Path) -> bool {
-    fs::metadata(file).is_ok_and(|found| found.uid() == rustix::process::geteuid().as_raw())
-}
-
-/// etcd creates an empty database when it is started on a directory of an earlier release, and an operator may have
+/// etcd creates an empty database when it is started on a directory without a marker, and an operator may have
 /// copied a backup here. Left in place, either would pass for this member's data.
 fn archive_foreign(file: &Path) -> io::Result<()> {
     let archive = file.with_extension(format!("etcd-{}", host::unix_time_s()));
@@ -128,7 +123,7 @@ mod tests {
     use crate::data_dir::{DataDir, disk};
     use crate::{Backend, BackendOptions, Log, LogOptions, StagedDir};
 
-    /// A member as an earlier release leaves it, and the path of its marker.
+    /// A member without a marker, and the path of its marker.
     fn unmarked(place: &TempDir) -> (DataDir, PathBuf) {
         let data = DataDir::open(place.path()).unwrap();
         data.create_identity(7, MemberId(1)).unwrap();

@@ -270,8 +270,6 @@ pub enum Note {
     Peers,
     /// The terms of the committed log, and whether the member is fenced after a fork.
     History,
-    /// Which peers ran release 0.1 at their last handshake.
-    Releases,
     /// Hashes of the root passwords that the member last saw in its Secret.
     RootPassword,
 }
@@ -284,7 +282,6 @@ impl Note {
             Self::Backup => "backup",
             Self::Peers => "peers",
             Self::History => "history",
-            Self::Releases => "releases",
             Self::RootPassword => "root-password",
         }
     }

@@ -229,8 +229,7 @@ impl Summary {
     }
 
     /// Payload of the header of segment `sequence`.
-    pub fn encode(&self, sequence: u64, allows_compression: bool) -> Vec<u8> {
-        let version = if allows_compression { FORMAT_COMPRESSED } else { FORMAT_PLAIN };
+    pub fn encode(&self, sequence: u64) -> Vec<u8> {
         let flag = |present: bool, bit: u32| if present { bit } else { 0 };
         let flags = flag(self.committed.is_some(), HAS_COMMITTED)
             | flag(self.purged.is_some(), HAS_PURGED)
@@ -239,7 +238,7 @@ impl Summary {
         let vote = self.vote.as_deref().unwrap_or_default();
         let mut bytes = Vec::with_capacity(SUMMARY_VOTE_AT + vote.len());
         bytes.extend_from_slice(&MAGIC);
-        bytes.extend_from_slice(&version.to_le_bytes());
+        bytes.extend_from_slice(&FORMAT_COMPRESSED.to_le_bytes());
         bytes.extend_from_slice(&flags.to_le_bytes());
         bytes.extend_from_slice(&sequence.to_le_bytes());
         for position in [self.committed, self.purged, self.last] {
@@ -357,10 +356,10 @@ mod tests {
             purged: Some(LogPosition::new(0, 0)),
             last: Some(LogPosition::new(3, 4)),
         };
-        for (summary, compresses) in [(full, true), (Summary::default(), false)] {
-            let mut encoded = summary.encode(8, compresses);
+        for summary in [full, Summary::default()] {
+            let mut encoded = summary.encode(8);
             assert_eq!(Summary::decode(&encoded, 8), Ok(summary));
-            assert_eq!(allows_compression(&encoded), compresses);
+            assert!(allows_compression(&encoded));
             assert_eq!(Summary::decode(&encoded, 9), Err(SummaryError::Foreign));
             encoded[SUMMARY_VERSION_AT] = 3;
             assert_eq!(Summary::decode(&encoded, 8), Err(SummaryError::Newer(3)));

@@ -81,8 +81,6 @@ pub struct LogOptions {
     pub tail_cache_bytes_max: usize,
     /// Refuse a directory without a log: this member had one, an empty disk is a lost disk.
     pub must_exist: bool,
-    /// Whether new segments may hold compressed entries. Release 0.5 cannot read those segments.
-    pub compresses: bool,
     /// Called for every fsync.
     pub sync_observer: Option<SyncObserver>,
     /// Called when low disk space forces a shorter segment, so that the caller can purge the log.
@@ -105,7 +103,6 @@ impl LogOptions {
                 64..=16_384,
             ),
             must_exist: false,
-            compresses: true,
             sync_observer: None,
             on_short: None,
         }

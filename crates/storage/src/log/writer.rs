@@ -58,7 +58,6 @@ pub(super) struct Writer {
     shared: Arc<Shared>,
     directory: PathBuf,
     segment_bytes: u64,
-    compresses: bool,
     sync_observer: Option<SyncObserver>,
     active: Active,
     /// What the next segment header repeats.
@@ -109,7 +108,6 @@ impl Writer {
             shared,
             directory: options.directory.clone(),
             segment_bytes: options.segment_bytes,
-            compresses: options.compresses,
             sync_observer: options.sync_observer.clone(),
             active,
             summary: recovered.summary.clone(),
@@ -283,7 +281,7 @@ impl Writer {
 
     fn put_entries(&mut self, mut entries: &[&LogRecord], is_long_write: bool) -> io::Result<()> {
         // A record may begin a new segment, which then allows compression too.
-        let compresses = is_long_write && self.compresses && self.active.allows_compression;
+        let compresses = is_long_write && self.active.allows_compression;
         while compresses
             && let Some(Run { entries, compressed }) = compressed::take_run(&mut entries)
         {
@@ -342,8 +340,8 @@ impl Writer {
     }
 
     fn put_header(&mut self) -> io::Result<()> {
-        let payload = self.summary.encode(self.active.sequence, self.compresses);
-        self.active.allows_compression = self.compresses;
+        let payload = self.summary.encode(self.active.sequence);
+        self.active.allows_compression = true;
         let position = LogPosition::default();
         if !self.fits(record_bytes(payload.len())) {
             return Err(io::Error::other("the segment is too short for its header"));
@@ -355,7 +353,7 @@ impl Writer {
     /// Seals the active segment and continues in a spare that fits the record. Nothing is sealed until there is a
     /// spare, so a process that exits on a full disk can resume in the same segment.
     fn roll(&mut self, record: usize) -> io::Result<()> {
-        let header = record_bytes(self.summary.encode(0, self.compresses).len());
+        let header = record_bytes(self.summary.encode(0).len());
         let needed = (header + record + SEAL_BYTES) as u64;
         let spare = self.shared.spares.take(needed)?;
         let position = self.summary.last.unwrap_or_default();
@@ -394,7 +392,7 @@ impl Writer {
 
     /// Makes the first segment of a log, or the one after a seal, before the threads run.
     fn make_segment(&mut self) -> io::Result<()> {
-        let header = record_bytes(self.summary.encode(0, self.compresses).len());
+        let header = record_bytes(self.summary.encode(0).len());
         let capacity = FIRST_SEGMENT_BYTES
             .min(self.segment_bytes)
             .max((header + record_bytes(0) + SEAL_BYTES) as u64);

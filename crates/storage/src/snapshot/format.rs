@@ -34,8 +34,7 @@ pub(super) const RECORD_V2_NODE: u8 = 12;
 pub(super) const RECORD_V2_EVENT: u8 = 13;
 pub(super) const RECORD_LIMIT: u8 = 14;
 
-/// Stands for a compaction at revision 0 in the meta record, where 0 means "never compacted". Earlier releases
-/// treat every negative value as 0.
+/// Stands for a compaction at revision 0 in the meta record, where 0 means "never compacted".
 const COMPACTED_AT_ZERO: i64 = i64::MIN;
 
 const HAS_POSITION: u32 = 1;

@@ -1,5 +1,4 @@
-//! Lease deadlines in a snapshot: the lease's record a second time, with the deadline appended. Earlier releases
-//! ignore the extra bytes and store the same lease again.
+//! Lease deadlines in a snapshot: the lease's record a second time, with the deadline appended.
 
 use rusqlite::Connection;
 

@@ -46,7 +46,7 @@ impl Backend {
     pub fn receive(&self, options: store::Options) -> Result<SnapshotWriter, BackendError> {
         let number = self.next_number();
         let path = files::incoming_path(self.directory(), number);
-        SnapshotWriter::create(path, self.compresses(), options)
+        SnapshotWriter::create(path, options)
     }
 
     /// Makes a finished snapshot the active database and returns its store. All later reads see its content, and

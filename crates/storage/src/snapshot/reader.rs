@@ -214,7 +214,7 @@ impl SnapshotReader {
         put_record(chunk, RECORD_META, &parts);
         let (enabled, revision) = auth::standing(&self.connection)?;
         let revision = revision.unwrap_or(0).to_le_bytes();
-        // The lease clock rides on this record because earlier releases ignore bytes after its fixed fields.
+        // The lease clock follows the fixed fields of this record.
         let clock = lease_checkpoints::stored_clock(&self.connection)?;
         let clock = clock.as_ref().map_or(&[][..], |clock| clock);
         put_record(chunk, RECORD_AUTH, &[&[u8::from(enabled)], &revision, clock]);

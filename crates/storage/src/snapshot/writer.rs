@@ -38,12 +38,8 @@ pub struct SnapshotWriter {
 }
 
 impl SnapshotWriter {
-    pub(crate) fn create(
-        path: PathBuf,
-        compresses: bool,
-        options: Options,
-    ) -> Result<Self, BackendError> {
-        let connection = schema::create(&path, compresses)
+    pub(crate) fn create(path: PathBuf, options: Options) -> Result<Self, BackendError> {
+        let connection = schema::create(&path)
             .and_then(|connection| connection.begin().map(|()| connection))
             .map_err(|error| BackendError::sqlite("making", &path, &error))?;
         Ok(Self {

@@ -42,8 +42,7 @@ const VERSION_WITHOUT_ORIGIN: u8 = 1;
 const HEADER_BYTES: usize = 18;
 
 /// The protobuf key of field 1000, length-delimited. A member's transaction that consists of this field is a
-/// [`LeaseCheckpoint`]. Earlier releases skip the unknown field and apply an empty transaction, so they can
-/// share a cluster with members that write checkpoints.
+/// [`LeaseCheckpoint`].
 const LEASE_CHECKPOINT_KEY: [u8; 2] = [0xc2, 0x3e];
 
 /// Identifies a proposal, so that its outcome can be routed to the waiting client.
@@ -119,18 +118,13 @@ pub enum CommandKind {
     Auth = 11,
     /// Body: the target version as UTF-8; empty for none.
     Downgrade = 12,
-    /// Body: an encoded v2 request (docs/design/formats/command.md). Members running release 0.1 do not know this kind.
+    /// Body: an encoded v2 request (docs/design/formats/command.md).
     V2 = 13,
-    /// Body: the limit as text (docs/design/formats/limits.md). Releases before 0.6 do not know this kind.
+    /// Body: the limit as text (docs/design/formats/limits.md).
     Limit = 14,
 }
 
 impl CommandKind {
-    /// Whether this release can apply commands of the kind with this number.
-    pub fn is_known(byte: u8) -> bool {
-        Self::from_byte(byte).is_ok()
-    }
-
     fn from_byte(byte: u8) -> Result<Self, CommandError> {
         Ok(match byte {
             1 => Self::Put,

@@ -4,8 +4,8 @@
 //! than real time. A lease without a checkpoint gets its whole TTL from a new leader, so losing a checkpoint is
 //! always safe. Keeping a stale one is not: a leader clears a lease's checkpoint before it acknowledges a renewal.
 //!
-//! Earlier releases apply a [`LeaseCheckpoint`] as an empty transaction, and as leaders they renew without clearing.
-//! So checkpoints survive a term only if its leader confirmed them by writing at least one entry of this kind.
+//! A stored log may have terms whose leader renewed without clearing. So checkpoints survive a term only if its leader
+//! confirmed them by writing at least one [`LeaseCheckpoint`].
 
 use std::collections::BTreeMap;
 
@@ -138,7 +138,7 @@ mod tests {
             store.lease_checkpoints.begin_term(&mut Vec::new());
             apply(&mut store, LeaseCheckpoint::default());
         }
-        // An earlier release leads this term, and may renew the lease without clearing its checkpoint.
+        // The leader of this term confirms nothing, and may renew the lease without clearing its checkpoint.
         store.lease_checkpoints.begin_term(&mut Vec::new());
         assert_eq!(store.lease_checkpoints.deadlines_ms, [(A, 9)].into());
         store.lease_checkpoints.begin_term(&mut Vec::new());

@@ -9,7 +9,7 @@ pub const USERS: &str = "users";
 /// The directory of roles, each a file of JSON.
 pub const ROLES: &str = "roles";
 
-/// The value of [`ENABLED`]. Earlier releases wrote `true` and look only at whether the node exists.
+/// The value of [`ENABLED`]. Old data has `true` instead.
 pub const SWITCH_VERSION: u32 = 2;
 
 /// The path of `parts` below the directory of all auth records.

@@ -54,7 +54,6 @@ impl Workload {
         }
         let options = LogOptions {
             segment_bytes: pick(&[4096, 8192, 32_768]),
-            compresses: rand::random(),
             tail_cache_bytes_max: pick(&[0, 512, 8192]),
             ..LogOptions::new(Path::new(DIRECTORY).join("wal"))
         };
@@ -82,8 +81,6 @@ impl Workload {
     /// Recovers the log in a new process, calls `work`, and then kills the process or cuts its power.
     fn run_process(&mut self, work: fn(&mut Self, &mut Process, &Log) -> Result<()>) -> Result<()> {
         let mut process = Process::new(self.hardware.clone(), Default::default());
-        // An uncompressed log may be compressed from any start on.
-        self.options.compresses |= rand::random_bool(0.3);
         let (log, state) = match process.enter(|| Log::open(self.options.clone())) {
             Ok(opened) => opened,
             Err(error) => {

@@ -56,7 +56,7 @@ pub struct SurveyedMember {
     pub report: Option<ReportOutcome>,
     /// Whether the member responds; `None` if that is not known yet.
     pub is_alive: Option<bool>,
-    /// Worst first. A release before 0.5 reports only a full disk.
+    /// Worst first.
     pub impairments: Vec<Impairment>,
     /// Entries that were committed before the survey and that the member had not applied; 0 without its report.
     pub entries_behind: u64,
@@ -153,7 +153,7 @@ impl SurveyedMember {
         let condition = member.node.peer_condition(info.id);
         let (impairments, entries_behind) = match &report {
             Some(ReportOutcome::Received(report)) => {
-                (report.all_impairments(), committed_index.saturating_sub(report.applied_index))
+                (report.impairments.clone(), committed_index.saturating_sub(report.applied_index))
             }
             _ => (condition.map(report::impairments_in).unwrap_or_default(), 0),
         };

@@ -176,7 +176,7 @@ fn output(command: &mut Command) -> Result<Vec<u8>, BackupStoreError> {
     let report =
         stdout.lines().last().and_then(|line| serde_json::from_str::<FailureReport>(line).ok());
     let Some(FailureReport { error }) = report else {
-        // An earlier release, or a crash.
+        // The command has crashed.
         let said = String::from_utf8_lossy(&output.stderr);
         return Err(match said.lines().last() {
             Some(line) => BackupStoreError::Unreported { last_line: line.to_owned() },

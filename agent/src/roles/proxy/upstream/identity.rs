@@ -4,9 +4,9 @@
 //!
 //! | Server | gRPC | v2 API | JSON gateway |
 //! |---|---|---|---|
-//! | this release | [`FORWARDED`] | [`FORWARDED`] | [`FORWARDED`] |
+//! | Quorate | [`FORWARDED`] | [`FORWARDED`] | [`FORWARDED`] |
 //! | etcd | [`FORWARDED`] | [`NO_CREDENTIALS`] | never uses the name |
-//! | earlier releases | [`NO_CREDENTIALS`] | [`NO_CREDENTIALS`] | never uses the name |
+//! | one that ignores the marker | [`NO_CREDENTIALS`] | [`NO_CREDENTIALS`] | never uses the name |
 //!
 //! gRPC calls get both unless the server is known to be etcd 3.4 or 3.5: etcd 3.4 rejects an invalid
 //! token even while authentication is off.

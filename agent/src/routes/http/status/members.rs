@@ -1,7 +1,5 @@
 //! A card for each member.
 
-use client::member_version;
-
 use super::facts::{Facts, MemberFacts};
 use super::html::Html;
 use super::{page, words};
@@ -17,9 +15,6 @@ pub fn section(page: &mut Html, facts: &Facts) {
         page.markup("<dl>");
         if let ReportOutcome::Received(report) = &member.answer {
             report_details(page, member, report, facts.now_s);
-        }
-        if member.answer == ReportOutcome::Unsupported {
-            page.markup("<dt>Version</dt><dd>").text(member_version::BEFORE_0_4).markup("</dd>");
         }
         if member.answer == ReportOutcome::Unreachable {
             last_seen(page, member, facts.now_s);
@@ -39,10 +34,7 @@ fn state(page: &mut Html, member: &MemberFacts) {
     });
     page.markup(match &member.answer {
         ReportOutcome::Unreachable => "<span class=\"state bad\">unreachable</span></p>",
-        ReportOutcome::Unsupported => {
-            "<span class=\"state good\">reachable</span>; its version reports no details</p>"
-        }
-        ReportOutcome::Received(report) if !report.all_impairments().is_empty() => {
+        ReportOutcome::Received(report) if !report.impairments.is_empty() => {
             "<span class=\"state bad\">impaired</span></p>"
         }
         ReportOutcome::Received(_) if member.is_own => {
@@ -74,14 +66,13 @@ fn report_details(page: &mut Html, member: &MemberFacts, report: &Report, now_s:
     };
     page.markup("</dd><dt>In use</dt><dd>").text(words::size(report.in_use_bytes));
     quota(page, report);
-    let db_size_bytes = report.db_size_bytes.unwrap_or(report.size_bytes);
-    page.markup("</dd><dt>DB size</dt><dd>").text(words::size(db_size_bytes));
+    page.markup("</dd><dt>DB size</dt><dd>").text(words::size(report.db_size_bytes));
     page.markup("</dd><dt>On disk</dt><dd>").text(words::size(report.size_bytes));
     page.markup(if report.is_disk_full { ", and the disk is full" } else { "" }).markup("</dd>");
     if let Some(end) = report.certificate_ends_s {
         page.markup("<dt>Certificate</dt><dd>").text(page::until(end, now_s)).markup("</dd>");
     }
-    page.markup("<dt>Version</dt><dd>").text(member_version::shown(&report.version));
+    page.markup("<dt>Version</dt><dd>").text(&report.version);
     page.markup(", compatible with etcd ").text(&report.etcd_version).markup("</dd>");
 }
 

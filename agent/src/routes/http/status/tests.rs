@@ -16,11 +16,11 @@ const NOW_S: i64 = 1_798_000_000;
 
 fn report() -> Report {
     Report {
-        version: "0.4.0".to_owned(),
+        version: "0.7.0".to_owned(),
         etcd_version: "3.7.1".to_owned(),
         applied_index: 90,
         size_bytes: 3 << 20,
-        db_size_bytes: Some(2 << 20),
+        db_size_bytes: 2 << 20,
         in_use_bytes: 1 << 20,
         quota_bytes: 4 << 20,
         is_disk_full: false,
@@ -189,12 +189,11 @@ fn warnings_are_shown_while_the_cluster_is_healthy() {
 fn half_upgraded_cluster_is_healthy_with_a_warning() {
     let mut facts = facts();
     facts.members[1].answer =
-        ReportOutcome::Received(Report { version: "0.1.0".to_owned(), ..report() });
-    facts.members[2].answer = ReportOutcome::Unsupported;
+        ReportOutcome::Received(Report { version: "0.6.0".to_owned(), ..report() });
     let text = text_of(&facts);
     assert!(text.contains("|Healthy, with warnings|"), "{text}");
-    assert!(text.contains("different Quorate versions (0.3 or older, 0.4.0)"), "{text}");
-    assert_eq!(text.matches("|Version|0.3 or older").count(), 2, "{text}");
+    assert!(text.contains("different Quorate versions (0.6.0, 0.7.0)"), "{text}");
+    assert_eq!(text.matches("|Version|0.6.0").count(), 1, "{text}");
 }
 
 #[test]

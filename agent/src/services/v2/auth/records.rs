@@ -32,9 +32,8 @@ pub fn is_enabled(member: &Member) -> bool {
     member.store.read(|store| store.v2().contains(&SWITCH))
 }
 
-/// Whether the guest role applies. Earlier releases ignored it while v3 authentication was on, and
-/// its default permits everything. So if one of them enabled v2 authentication, that stays so:
-/// an upgrade must not open keys to anonymous clients.
+/// Whether the guest role applies. Beside v3 authentication it does not if the stored switch is the old `true`: that
+/// cluster has never admitted guests, and the role's default permits everything.
 pub fn admits_guests(member: &Member) -> bool {
     !member.store.auth_is_enabled() || read::<u32>(member, &SWITCH).is_some()
 }

@@ -34,7 +34,7 @@ impl User {
     }
 
     /// Adds the root role if this is the root user, who cannot lose it (etcd's rule). Also applied
-    /// to stored users: earlier releases allowed the role to be revoked.
+    /// to stored users, because old data may lack the role.
     pub fn with_root_role(mut self) -> Self {
         if self.user == ROOT && !self.names().any(|role| role == ROOT) {
             let roles = self.roles.get_or_insert_default();

@@ -28,7 +28,7 @@ pub(super) struct SeedResponse {
     /// The address that was queried.
     pub(super) address: PeerAddress,
     pub(super) found: Discovered,
-    /// Not sent by earlier releases, or by initial members that were started without `boot`.
+    /// Not sent by initial members that were started without `boot`.
     pub(super) presence: Option<Presence>,
 }
 

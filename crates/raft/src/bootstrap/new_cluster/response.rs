@@ -257,7 +257,7 @@ mod tests {
     }
 
     #[test]
-    fn first_release_status_is_derived_from_its_member_list() {
+    fn missing_status_is_derived_from_the_member_list() {
         assert_eq!(weighed(0xc, &[(1, false), (2, true)], None), BootstrapResponse::Expected);
         assert_eq!(weighed(0xc, &[(1, true), (2, true)], None), BootstrapResponse::Bootstrapped);
         assert_eq!(weighed(0xc, &[(2, true), (3, true)], None), BootstrapResponse::Bootstrapped);

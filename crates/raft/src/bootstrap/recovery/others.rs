@@ -89,7 +89,7 @@ async fn ask(dialer: &Dialer, member: &MemberInfo, cluster: u64, own: u64) -> Pe
             },
             Err(error) if is_refusal(&error) => {
                 if let Some(other) = other_cluster_at(dialer, &address, cluster).await
-                    && other.replaces(cluster)
+                    && other.history.replaces(cluster)
                 {
                     return PeerStatus::RecoveredAs(other.cluster);
                 }

@@ -13,7 +13,7 @@ use crate::model::member_info::MemberInfo;
 /// What was found at a member's peer URLs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum MemberCondition {
-    /// The member runs with its data and has no leader. Release 0.1 does not report its last entry.
+    /// The member runs with its data and has no leader. Holds its last entry, if it has reported one.
     Running(Option<LogPosition>),
     /// The member leads a quorum, or follows such a leader.
     HasQuorum,

@@ -12,7 +12,7 @@ use lineage::{End, HexId};
 use openraft::EntryPayload;
 use rand::RngExt;
 use storage::{
-    Backend, BackendOptions, BootRecord, DataDir, DataDirError, Done, Log, LogOptions, LogPosition,
+    Backend, BackendOptions, BootRecord, DataDir, DataDirError, Done, Log, LogPosition,
     Replacement, StoredLog, StoredState,
 };
 use store::{Change, MemberId, SharedStore};
@@ -312,9 +312,7 @@ pub(super) fn only_member(own: u64, peer: Peer, term: u64, last: LogPosition) ->
 
 /// Creates a log that is purged up to `last`, because the database contains all entries.
 fn begin_log(made: &Replacement, last: LogId) -> Result<(), RecoverError> {
-    // A copy of an uncompressed database must not end its rollback.
-    let compresses = Backend::is_compressed(&made.database_directory())?;
-    let (log, _) = Log::open(LogOptions { compresses, ..made.log_options() })?;
+    let (log, _) = Log::open(made.log_options())?;
     let vote = Vote::new_committed(last.leader_id.term, made.identity().member_id.0);
     wait(|done| log.save_vote(vote.to_bytes(), done))?;
     wait(|done| log.purge(to_position(last), done))?;

@@ -137,8 +137,6 @@ fn not_running(response: &Response, cluster: u64) -> MemberCondition {
         Some(DiskState::Corrupt) => MemberCondition::NoData("its data is corrupt"),
         Some(DiskState::Retired) => MemberCondition::NoData("its data belongs to a removed member"),
         _ if found.members.is_empty() => MemberCondition::NoData("its data directory is empty"),
-        // Release 0.1 does not identify itself.
-        _ if found.responder.is_none() => MemberCondition::Running(None),
         _ => MemberCondition::Unreachable("another member uses its address".to_owned()),
     }
 }

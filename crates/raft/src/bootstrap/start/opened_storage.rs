@@ -146,11 +146,7 @@ fn open_files(
         let trigger = snapshot_trigger.clone();
         Arc::new(move || trigger.hurry())
     };
-    // The database's format decides for the whole directory.
-    let compresses =
-        config.disk.compresses || Backend::is_compressed(&data_dir.database_directory())?;
     let options = LogOptions {
-        compresses,
         sync_observer: config.observers.log_synced.clone(),
         on_short: Some(on_short.clone()),
         ..LogOptions::new(data_dir.log_directory())
@@ -160,7 +156,6 @@ fn open_files(
         on_fatal: Some(Arc::new(move |error| hooks.fatal(error.into()))),
         commit_observer: config.observers.database_committed.clone(),
         batching: config.disk.batching,
-        compresses,
         on_short: Some(on_short),
         ..BackendOptions::new(data_dir.database_directory())
     })?;

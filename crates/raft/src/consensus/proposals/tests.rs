@@ -97,7 +97,7 @@ async fn queue(member: &Member, term: u64) -> oneshot::Receiver<()> {
     let (sender, refused) = oneshot::channel();
     let proposal = Proposal {
         command: Command::new(shared.local.machine.waiters.next_id(), put),
-        term: Some(term),
+        term,
         is_leaders_decision: false,
         refuse: Box::new(move || sender.send(()).unwrap_or_default()),
     };

@@ -24,8 +24,7 @@ pub(crate) struct LogEnd {
 /// One peer's headroom.
 #[derive(Debug, Default)]
 pub(super) struct PeerHeadroom {
-    /// `None` for a release before 0.6.
-    reported_bytes: Option<u64>,
+    reported_bytes: u64,
     /// The part of this member's appended bytes that the peer had applied when it reported.
     applied_bytes: u64,
     /// An earlier end of the log that the peer has yet to reach. A peer under load never reaches the current end.
@@ -34,7 +33,7 @@ pub(super) struct PeerHeadroom {
 
 impl PeerHeadroom {
     /// Records a report that the peer made at the index `applied`, and that arrives when the log ends at `end`.
-    pub(super) fn record(&mut self, reported_bytes: Option<u64>, applied: u64, end: LogEnd) {
+    pub(super) fn record(&mut self, reported_bytes: u64, applied: u64, end: LogEnd) {
         self.reported_bytes = reported_bytes;
         let awaited = *self.awaited.get_or_insert(end);
         if applied >= end.index {
@@ -44,10 +43,10 @@ impl PeerHeadroom {
         }
     }
 
-    /// Whether the peer can store all entries up to a total of `appended_bytes`. True if it reports no headroom.
+    /// Whether the peer can store all entries up to a total of `appended_bytes`.
     pub(super) fn covers(&self, appended_bytes: u64) -> bool {
         let outstanding_bytes = appended_bytes.saturating_sub(self.applied_bytes);
-        self.reported_bytes.is_none_or(|reported| outstanding_bytes <= reported)
+        outstanding_bytes <= self.reported_bytes
     }
 }
 
@@ -63,9 +62,9 @@ mod tests {
     #[test]
     fn entries_since_the_report_use_up_the_headroom() {
         let mut peer = PeerHeadroom::default();
-        peer.record(Some(500), 10, end(10));
+        peer.record(500, 10, end(10));
         assert!(peer.covers(1500) && !peer.covers(1501));
-        peer.record(Some(0), 16, end(16));
+        peer.record(0, 16, end(16));
         assert!(peer.covers(1600), "one more write may find out whether the disk is full");
         assert!(!peer.covers(1601));
     }
@@ -73,29 +72,26 @@ mod tests {
     #[test]
     fn entries_that_a_lagging_peer_has_not_applied_still_count() {
         let mut peer = PeerHeadroom::default();
-        peer.record(Some(500), 10, end(10));
-        peer.record(Some(500), 10, end(14));
-        peer.record(Some(500), 13, end(18));
+        peer.record(500, 10, end(10));
+        peer.record(500, 10, end(14));
+        peer.record(500, 13, end(18));
         assert!(!peer.covers(1501));
-        peer.record(Some(500), 15, end(22));
+        peer.record(500, 15, end(22));
         assert!(peer.covers(1900) && !peer.covers(1901));
     }
 
     #[test]
     fn index_of_a_truncated_entry_is_not_awaited_forever() {
         let mut peer = PeerHeadroom::default();
-        peer.record(Some(0), 10, end(20));
-        peer.record(Some(0), 11, LogEnd { index: 11, appended_bytes: 2100 });
+        peer.record(0, 10, end(20));
+        peer.record(0, 11, LogEnd { index: 11, appended_bytes: 2100 });
         assert!(peer.covers(2100));
     }
 
     #[test]
-    fn earlier_release_and_large_disk_hold_up_nothing() {
+    fn large_disk_holds_up_nothing() {
         let mut peer = PeerHeadroom::default();
-        assert!(peer.covers(u64::MAX));
-        peer.record(Some(entry_bytes(u64::MAX, u64::MAX)), 1, end(1));
+        peer.record(entry_bytes(u64::MAX, u64::MAX), 1, end(1));
         assert!(peer.covers(1 << 60));
-        peer.record(None, 1, end(1));
-        assert!(peer.covers(u64::MAX));
     }
 }

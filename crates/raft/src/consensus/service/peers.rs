@@ -3,15 +3,14 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use bytes::Bytes;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use super::headroom::{LogEnd, PeerHeadroom};
-use crate::model::codec::Wire;
+use crate::model::condition::Condition;
 use crate::model::condition::sample::{Peer, PeerState, Report};
-use crate::model::condition::{Condition, LogSpeed};
 use crate::peer::LocalMember;
+use crate::peer::message::EchoResponse;
 
 /// The latest report of each peer.
 pub(crate) struct PeerReports {
@@ -26,13 +25,11 @@ impl PeerReports {
         Self { reports: Mutex::default(), headrooms: Mutex::default(), silent_after }
     }
 
-    /// Records an echo response. `rest` is what follows its applied index, of which older releases send less.
-    pub(crate) fn record(&self, peer: u64, applied: u64, mut rest: Bytes, end: LogEnd) {
-        let condition = Condition::parse(&mut rest).ok();
-        let log_speed = LogSpeed::parse(&mut rest).ok();
+    /// Records an echo response that arrives when this member's log ends at `end`.
+    pub(crate) fn record(&self, peer: u64, response: EchoResponse, end: LogEnd) {
+        let EchoResponse { applied, condition, log_speed, headroom_bytes } = response;
         let report = Report { received: Instant::now(), applied, condition, log_speed };
         self.reports.lock().insert(peer, report);
-        let headroom_bytes = u64::parse(&mut rest).ok();
         self.headrooms.lock().entry(peer).or_default().record(headroom_bytes, applied, end);
     }
 
@@ -47,18 +44,17 @@ impl PeerReports {
         self.headrooms.lock().get(&peer).is_none_or(|headroom| headroom.covers(appended_bytes))
     }
 
-    /// A peer's recent report; `None` if the peer is silent or its release reports no condition.
+    /// A peer's recent report; `None` if the peer is silent.
     pub(crate) fn condition(&self, peer: u64) -> Option<Condition> {
         let report = self.reports.lock().get(&peer).copied()?;
-        if report.received.elapsed() < self.silent_after { report.condition } else { None }
+        (report.received.elapsed() < self.silent_after).then_some(report.condition)
     }
 
     /// The peer that has most recently reported that it leads and commits promptly, unless it has fallen silent.
     pub(crate) fn reported_leader(&self) -> Option<u64> {
         let reports = self.reports.lock();
         let leading = reports.iter().filter(|(_, report)| {
-            let is_prompt = report.condition.is_some_and(|condition| condition.commits_promptly);
-            is_prompt && report.received.elapsed() < self.silent_after
+            report.condition.commits_promptly && report.received.elapsed() < self.silent_after
         });
         leading.max_by_key(|(_, report)| report.received).map(|(id, _)| *id)
     }
@@ -73,12 +69,12 @@ impl PeerReports {
         if let Some(report) = report
             && report.received.elapsed() < self.silent_after
         {
-            return report.condition.map_or(PeerState::Responds, PeerState::Reports);
+            return PeerState::Reports(report.condition);
         }
         if local.path(id).is_refused() {
             return PeerState::Down;
         }
-        // Release 0.1 has no echo, and a peer that was only just added has not been asked for long.
+        // The peer has just accepted a new connection, or was only just added and has not been asked for long.
         if local.unanswered(id).is_some_and(|silence| silence < self.silent_after) {
             return PeerState::Responds;
         }

@@ -132,7 +132,7 @@ fn scale_in_needs_the_same_size_on_every_living_voter_and_none_paused() {
         is_paused: true,
         ..it
     })));
-    assert!(!confirmed(&now, Reachability::Reached, |_| None), "a member of release 0.1");
+    assert!(!confirmed(&now, Reachability::Reached, |_| None), "a member without a report");
 }
 
 /// Five members in every state, every size, and every list of the platform.

@@ -139,8 +139,7 @@ impl PeerHistory {
     pub(super) fn note(&mut self, now: Instant, peer: &Peer) {
         self.serves.note(now, peer.reports(|condition| condition.serves));
         let Some(report) = peer.report else { return };
-        let is_prompt = report.condition.is_some_and(|condition| condition.commits_promptly);
-        self.is_prompt.note(report.received, is_prompt);
+        self.is_prompt.note(report.received, report.condition.commits_promptly);
         if report.applied != self.applied {
             (self.applied, self.advanced_at) = (report.applied, Some(report.received));
         }

@@ -435,12 +435,8 @@ impl Judge {
         if self.leader_changed_at.is_some_and(|at| now - at < self.limits.steady_after) {
             return false;
         }
-        // A release that reports no condition gets the benefit of the doubt.
-        let is_steady = |peer: &Peer| {
-            let has_reported = peer.report.is_some_and(|report| report.condition.is_some());
-            peer.state == PeerState::Responds && !has_reported
-                || self.peers[&peer.id].serves.has_lasted(now, self.limits.steady_after)
-        };
+        let is_steady =
+            |peer: &Peer| self.peers[&peer.id].serves.has_lasted(now, self.limits.steady_after);
         let mut followers = sample.peers.iter().filter(|peer| Some(peer.id) != self.last_leader);
         if followers.clone().any(is_steady) {
             return true;
@@ -498,7 +494,7 @@ fn others(sample: &Sample, own: Condition) -> Others {
         // The peer may not know of the stall yet. Only a leader's prompt commits show that it is unaffected.
         PeerState::Reports(condition) if may_hold_up_the_quorum => condition.commits_promptly,
         PeerState::Reports(condition) => condition.serves,
-        // A member of an earlier release is taken to serve while there is a leader.
+        // A peer whose report is still on its way is taken to serve while there is a leader.
         PeerState::Responds => own.has_write_quorum && !own.is_leaderless,
         PeerState::Down | PeerState::Silent => false,
     };
@@ -543,8 +539,8 @@ fn leader_has_write_quorum(sample: &Sample, own: Condition) -> bool {
 
 fn has_reported_sound_disks(peer: &Peer, since: Instant) -> bool {
     let Some(report) = peer.report else { return false };
-    let is_quick = matches!(report.log_speed, Some(LogSpeed::Fast | LogSpeed::RecentlySlow));
-    let is_impaired = report.condition.is_none_or(Condition::is_impaired);
+    let is_quick = matches!(report.log_speed, LogSpeed::Fast | LogSpeed::RecentlySlow);
+    let is_impaired = report.condition.is_impaired();
     report.received >= since && is_quick && !is_impaired && peer.state != PeerState::Down
 }
 

@@ -71,17 +71,15 @@ pub(crate) struct Peer {
 pub(crate) struct Report {
     pub(crate) received: Instant,
     pub(crate) applied: u64,
-    /// `None` before release 0.5.
-    pub(crate) condition: Option<Condition>,
-    /// `None` before release 0.6.
-    pub(crate) log_speed: Option<LogSpeed>,
+    pub(crate) condition: Condition,
+    pub(crate) log_speed: LogSpeed,
 }
 
 /// Whether a peer's echo responses arrive.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum PeerState {
     Reports(Condition),
-    /// The peer responds, and its release reports no condition.
+    /// The peer has no recent report, but has just accepted a connection or was only just added.
     Responds,
     /// The peer's host refuses connections, so the peer does not run.
     Down,
@@ -123,6 +121,6 @@ impl Peer {
     }
 
     pub(super) fn log_speed(&self) -> Option<LogSpeed> {
-        self.report?.log_speed
+        Some(self.report?.log_speed)
     }
 }

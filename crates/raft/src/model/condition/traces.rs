@@ -138,7 +138,7 @@ impl World {
             let report = self.report(at).or(self.sample.peers[at].report);
             let recent = report.filter(|it| self.now - it.received < self.limits.silent_after);
             let state = match recent {
-                Some(report) => report.condition.map_or(PeerState::Responds, PeerState::Reports),
+                Some(report) => PeerState::Reports(report.condition),
                 None if self.behaviours[at] == "down" => PeerState::Down,
                 None if self.behaviours[at] == "reconnected" => PeerState::Responds,
                 None => PeerState::Silent,
@@ -161,15 +161,13 @@ impl World {
         let lagging = Condition { is_lagging: true, ..unready };
         let stalled = Condition { is_log_stalled: true, ..Condition::default() };
         let (condition, log_speed) = match self.behaviours[at].as_str() {
-            "serves" => (Some(serving), Some(LogSpeed::Fast)),
-            "slow" => (Some(serving), Some(LogSpeed::Slow)),
-            "was-slow" => (Some(serving), Some(LogSpeed::RecentlySlow)),
-            "unready" => (Some(unready), Some(LogSpeed::Fast)),
-            "stalled" => (Some(stalled), Some(LogSpeed::Slow)),
-            "lagging" | "behind" => (Some(lagging), Some(LogSpeed::Fast)),
-            "lagging-slow" => (Some(lagging), Some(LogSpeed::Slow)),
-            "0.5" => (Some(serving), None),
-            "0.4" => (None, None),
+            "serves" => (serving, LogSpeed::Fast),
+            "slow" => (serving, LogSpeed::Slow),
+            "was-slow" => (serving, LogSpeed::RecentlySlow),
+            "unready" => (unready, LogSpeed::Fast),
+            "stalled" => (stalled, LogSpeed::Slow),
+            "lagging" | "behind" => (lagging, LogSpeed::Fast),
+            "lagging-slow" => (lagging, LogSpeed::Slow),
             "silent" | "down" | "reconnected" => return None,
             other => panic!("unknown behaviour: {other}"),
         };

@@ -11,6 +11,7 @@ use super::*;
 use crate::harness::{
     Member, Plan, cluster, config, get, introduce, leader, listen_at, put, start_with, until,
 };
+use crate::model::codec::Wire;
 use crate::model::codec::log_id;
 use crate::peer::frame::Kind;
 
@@ -26,7 +27,7 @@ fn history(terms: &[u64]) -> LogHistory {
 
 fn hear(status: &mut ForkStatus, role: QuorumRole, leads: bool, peer: LogHistory) -> Option<u64> {
     let report = HistoryReport { leads, history: peer };
-    status.compare((&history(&[0, 1, 1]), role), MemberId(2), Some(&report))
+    status.compare((&history(&[0, 1, 1]), role), MemberId(2), &report)
 }
 
 #[test]
@@ -71,7 +72,6 @@ fn a_fence_is_lifted_only_by_a_leader_that_provably_has_the_same_history() {
     let mut forgetful = LogHistory::default();
     forgetful.purge(LogPosition { term: 9, index: 99 });
     assert_eq!(hear(&mut status, role, true, forgetful), Some(2));
-    assert_eq!(status.compare((&history(&[0]), role), MemberId(3), None), Some(2));
     assert_eq!(hear(&mut status, role, false, history(&[0, 1])), None, "may elect this member");
     assert_eq!(status.fenced_at, Some(2));
     assert_eq!(hear(&mut status, role, true, history(&[0, 1, 1, 3])), None);
@@ -185,12 +185,8 @@ async fn a_candidate_that_lacks_what_a_reachable_voter_has_committed_gets_no_vot
     assert!(!refuses(last.index));
     let mut history = shared.local.forks.report().history;
     history.purge(LogPosition { index: last.index + 2, ..last });
-    shared.local.check_history(peer, Some(&HistoryReport { leads: false, history })).unwrap();
+    shared.local.check_history(peer, &HistoryReport { leads: false, history }).unwrap();
     assert!(refuses(last.index + 1) && !refuses(last.index + 2));
-
-    // The voter is downgraded to a release that reports no history.
-    shared.local.check_history(peer, None).unwrap();
-    assert!(!shared.local.forks.peer_commits.lock().contains_key(&peer));
 }
 
 /// A member sends an empty echo when it has replaced a stalled connection.
@@ -200,7 +196,7 @@ async fn an_empty_echo_keeps_the_peers_history_report() {
     put(&members[0].node, "k", "committed").await;
     let (sender, receiver) = (members[0].node.shared(), members[1].node.shared());
     let link = sender.pool.requests(receiver.local.member);
-    for payload in [sender.local.log_summary(), Bytes::new()] {
+    for payload in [sender.local.log_summary().to_bytes(), Bytes::new()] {
         link.request(Kind::Echo, payload, Duration::from_secs(60)).await.unwrap();
         assert!(receiver.local.forks.peer_commits.lock().contains_key(&sender.local.member));
     }

@@ -57,15 +57,6 @@ impl Backend {
         files::check(directory)
     }
 
-    /// Whether the directory's database is compressed, or would be created so. Changes nothing. Call it only while this
-    /// process has not opened the database: closing the file would release its lock.
-    ///
-    /// # Errors
-    /// When the database cannot be read.
-    pub fn is_compressed(directory: &Path) -> Result<bool, BackendError> {
-        files::is_compressed(directory)
-    }
-
     /// Opens the database in a directory, or makes an empty one.
     ///
     /// # Errors
@@ -80,8 +71,6 @@ impl Backend {
         Digests::stored(&connection).map_err(at)?;
         let membership: Option<Vec<u8>> =
             schema::meta(&connection, schema::META_MEMBERSHIP).map_err(at)?;
-        let compresses =
-            options.compresses || schema::compressed::is_enabled(&connection).map_err(at)?;
         let generation = Arc::new(Generation::open(number, &path)?);
         let shared = Arc::new(Shared {
             view: RwLock::new(View {
@@ -100,7 +89,6 @@ impl Backend {
             }),
             progress: ProgressCounters::default(),
             directory: options.path,
-            compresses,
             on_fatal: options.on_fatal,
             commit_observer: options.commit_observer,
             on_short: options.on_short,
@@ -311,10 +299,6 @@ impl Backend {
     /// The directory of the database files.
     pub fn directory(&self) -> &Path {
         &self.0.shared.directory
-    }
-
-    pub(crate) fn compresses(&self) -> bool {
-        self.0.shared.compresses
     }
 
     /// Returns a unique number for a temporary file.

@@ -33,7 +33,7 @@ pub(crate) fn read_verified(
         let found = read_all(connection, versions, Some(rows)).map_err(at)?;
         return expected.check_all(&found).map_err(at);
     }
-    // An earlier release wrote last. Its rows become the baseline, unless the pages show that some are hidden.
+    // The database has no digests. Its rows become the baseline, unless the pages show that some are hidden.
     let found = thread::scope(|scope| {
         let checking = scope.spawn(|| check_pages(path));
         let found = read_all(connection, versions, None).map_err(at)?;

@@ -5,21 +5,11 @@ mod tests;
 
 use std::borrow::Cow;
 
-use rusqlite::Connection;
-
-use super::names::FORMAT_COMPRESSED;
 use crate::backend::error::damaged;
 use crate::compression;
 
 /// The zstd level. Every byte of a row is written twice, so this pays for itself better than a faster level.
 const LEVEL: i32 = 1;
-
-/// Whether new rows are compressed.
-pub(crate) fn is_enabled(connection: &Connection) -> rusqlite::Result<bool> {
-    let version: i64 =
-        connection.prepare_cached("PRAGMA user_version")?.query_row([], |row| row.get(0))?;
-    Ok(version >= FORMAT_COMPRESSED)
-}
 
 /// The record as it is stored.
 pub(super) fn stored(record: &[u8]) -> Cow<'_, [u8]> {

@@ -6,9 +6,9 @@ use std::time::Duration;
 use rusqlite::{Connection, OpenFlags, ffi};
 
 use super::digest::Baseline;
-use super::names::{FORMAT_COMPRESSED, FORMAT_VERSION};
+use super::names::{FORMAT_CURRENT, FORMAT_OLDEST};
 use super::tables::Tables;
-use super::{compressed_format, rows, summaries};
+use super::{format, rows, summaries};
 use crate::backend::error::BackendError;
 use crate::backend::sqlite;
 
@@ -67,7 +67,7 @@ fn connect(path: &Path, flags: OpenFlags) -> rusqlite::Result<Connection> {
 }
 
 /// Makes a database file with empty tables. Nothing is synced until the caller does so.
-pub(crate) fn create(path: &Path, compresses: bool) -> rusqlite::Result<Tables> {
+pub(crate) fn create(path: &Path) -> rusqlite::Result<Tables> {
     let connection =
         connect(path, OpenFlags::SQLITE_OPEN_READ_WRITE | OpenFlags::SQLITE_OPEN_CREATE)?;
     // These three settings must be in the file before the first table is created.
@@ -81,10 +81,7 @@ pub(crate) fn create(path: &Path, compresses: bool) -> rusqlite::Result<Tables> 
         connection.execute_batch(tables)?;
     }
     connection.execute_batch(AUTH_TABLES)?;
-    connection.pragma_update(None, "user_version", FORMAT_VERSION)?;
-    if compresses {
-        compressed_format::raise(&connection)?;
-    }
+    format::raise(&connection)?;
     let tables = Tables::new(connection, Baseline::default());
     tables.begin()?;
     tables.commit()?;
@@ -104,10 +101,10 @@ pub(crate) fn open_writer(path: &Path) -> Result<Connection, BackendError> {
         return Err(BackendError::Corrupt { path: path.to_owned(), reason });
     }
     let version = pragma("user_version").map_err(at)?;
-    if version < FORMAT_VERSION {
+    if version < FORMAT_OLDEST {
         return Err(BackendError::corrupt(path, format!("unknown database format {version}")));
     }
-    if version > FORMAT_COMPRESSED {
+    if version > FORMAT_CURRENT {
         return Err(BackendError::Version { path: path.to_owned(), version });
     }
     connection.pragma_update(None, "journal_mode", "wal").map_err(at)?;

@@ -3,9 +3,9 @@
 //! Row checksums cannot show that a row is gone, and one flipped bit in a page header hides rows without any error
 //! from SQLite. So every reader of a whole table compares what it read with the table's digest.
 //!
-//! Earlier releases do not maintain digests. Each of their transactions writes to `meta`, where a trigger blanks
-//! the digests, so a rollback and a second upgrade do not look like damage. The trigger and the digest row are on
-//! different pages, and one without the other counts as damage.
+//! A trigger blanks the digests at every other write to `meta`, so a database that a release without digests wrote last
+//! does not look damaged. The trigger and the digest row are on different pages, and one without the other counts as
+//! damage.
 
 #[cfg(test)]
 mod tests;
@@ -92,8 +92,8 @@ pub(crate) struct Digests {
 }
 
 impl Digests {
-    /// Whether a row counts towards the digest of its table. Earlier releases change `packed_revision` in
-    /// transactions that change no data.
+    /// Whether a row counts towards the digest of its table. `packed_revision` is the progress of the migration,
+    /// and no data.
     pub fn covers(table: Table, key: ValueRef<'_>) -> bool {
         table.name != Table::META.name || (key != META_DIGESTS.into() && key != META_PACKED.into())
     }
@@ -109,7 +109,7 @@ impl Digests {
         self.tables.get(table).copied().unwrap_or_default()
     }
 
-    /// Reads the stored digests and checks `meta` against them. `None` when an earlier release wrote last.
+    /// Reads the stored digests and checks `meta` against them. `None` if they are missing or blank.
     pub fn stored(connection: &Connection) -> rusqlite::Result<Option<Self>> {
         let (mut found, mut row) = (Self::default(), None);
         Table::META.each(connection, &mut found, |meta| {
@@ -246,7 +246,7 @@ fn take_entry(bytes: &mut &[u8]) -> Option<(String, Digest)> {
     Some((std::str::from_utf8(name).ok()?.to_owned(), digest))
 }
 
-/// The digests of a database that an earlier release wrote last, as this process first read it. They hold until the
+/// The digests of a database that has none stored, as this process first read it. They hold until the
 /// first commit, which stores them. Shared by all connections to one file.
 #[derive(Clone, Default)]
 pub(crate) struct Baseline(Arc<OnceLock<Digests>>);

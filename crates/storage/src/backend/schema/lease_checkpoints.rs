@@ -1,7 +1,7 @@
 //! Lease checkpoints: the lease clock in `meta`, and the table `lease_deadline`.
 //!
-//! Deadlines are valid only while there is a clock. Earlier releases apply renewals without clearing deadlines, so
-//! the clock is valid only while the digests show that no earlier release has written to the database.
+//! Deadlines are valid only while there is a clock. A database without digests may have renewals that cleared no
+//! deadline, so its clock is not valid.
 
 use rusqlite::Connection;
 use rusqlite::types::ValueRef::Integer;

@@ -8,33 +8,20 @@ use super::digest::{self, Digests};
 use super::names::FORMAT_WITH_LIMITS;
 use super::table::Table;
 use super::tables::Tables;
-use super::v2;
 use crate::backend::error::damaged;
 
-const CREATE: &str =
+pub(super) const TABLE: &str =
     "CREATE TABLE limits(name TEXT PRIMARY KEY NOT NULL, value BLOB NOT NULL, sum INTEGER)";
 
-/// Whether the table exists. It is made with the first limit, which keeps release 0.5 from opening the database.
+/// Whether the table exists. An old database lacks it until its first write.
 pub(crate) fn is_there(connection: &Connection) -> rusqlite::Result<bool> {
     let version: i64 =
         connection.prepare_cached("PRAGMA user_version")?.query_row([], |row| row.get(0))?;
     Ok(version >= FORMAT_WITH_LIMITS)
 }
 
-/// Makes the table if it is missing, in the open transaction.
-pub(super) fn upgrade(connection: &Connection) -> rusqlite::Result<()> {
-    if !is_there(connection)? {
-        // Each format has the tables of the formats before it.
-        v2::upgrade(connection)?;
-        connection.execute_batch(CREATE)?;
-        connection.pragma_update(None, "user_version", FORMAT_WITH_LIMITS)?;
-    }
-    Ok(())
-}
-
 /// Sets or removes a limit.
 pub(crate) fn write(tables: &Tables, limit: &Limit) -> rusqlite::Result<()> {
-    upgrade(tables)?;
     let target = limit.target.to_text();
     if limit.is_removal() {
         return tables.remove(Table::LIMIT, &[target.as_str().into()]);

@@ -1,4 +1,4 @@
-//! Upgrades a database from an earlier release: adds checksums to all rows and repacks long records to share pages.
+//! Upgrades an old database: raises its format, adds checksums to all rows and repacks long records to share pages.
 //!
 //! The schema changes in one small transaction. The rows are then rewritten in place, one transaction per step. A
 //! crash leaves rows in both formats, which read the same, and the next process resumes.
@@ -11,7 +11,7 @@ use super::meta::{meta, remove_meta, set_meta};
 use super::names::META_PACKED;
 use super::table::Table;
 use super::tables::Tables;
-use super::{checksum, rows, summaries};
+use super::{checksum, format, rows, summaries};
 
 /// Rows that one step looks at.
 const STEP_ROWS: usize = 2_000;
@@ -53,6 +53,7 @@ impl Migration {
         }
         upgrade_versions(connection)?;
         connection.execute_batch(summaries::TABLE)?;
+        format::raise(connection)?;
         let versions = old_versions(connection)?;
         connection.commit()?;
         Ok(Self { tables, key: FIRST_KEY, versions })

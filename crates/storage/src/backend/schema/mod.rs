@@ -3,9 +3,9 @@
 pub(crate) mod auth;
 pub(crate) mod checksum;
 pub(crate) mod compressed;
-pub(crate) mod compressed_format;
 mod connection;
 pub(crate) mod digest;
+mod format;
 pub(crate) mod lease_checkpoints;
 pub(crate) mod limits;
 mod meta;
@@ -22,6 +22,6 @@ pub(crate) use meta::{meta, position, remove_meta, set_meta};
 #[cfg(test)]
 pub(crate) use names::KIND_PUT;
 pub(crate) use names::{
-    FORMAT_COMPRESSED, META_AUTH_ENABLED, META_CLUSTER_VERSION, META_COMPACTED, META_CURRENT,
-    META_DOWNGRADE, META_MEMBERSHIP, META_POSITION, row_kind,
+    META_AUTH_ENABLED, META_CLUSTER_VERSION, META_COMPACTED, META_CURRENT, META_DOWNGRADE,
+    META_MEMBERSHIP, META_POSITION, row_kind,
 };

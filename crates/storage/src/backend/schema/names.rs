@@ -4,14 +4,14 @@ use store::RowKind;
 
 use crate::backend::error::damaged;
 
-/// `user_version` of a database that is not compressed, and has neither v2 keys nor limits.
-pub(super) const FORMAT_VERSION: i64 = 1;
-/// `user_version` once the database has held v2 keys.
+/// The lowest `user_version`. A database is raised to [`FORMAT_CURRENT`] before its first write.
+pub(super) const FORMAT_OLDEST: i64 = 1;
+/// The first `user_version` with the tables of v2 keys.
 pub(super) const FORMAT_WITH_V2: i64 = 2;
-/// `user_version` once the database has held the table of limits.
+/// The first `user_version` with the table of limits.
 pub(super) const FORMAT_WITH_LIMITS: i64 = 3;
-/// `user_version` of a database whose long records may be compressed. The newest format that this release reads.
-pub(crate) const FORMAT_COMPRESSED: i64 = 4;
+/// The `user_version` that this release writes, and the first whose long records may be compressed.
+pub(super) const FORMAT_CURRENT: i64 = 4;
 
 /// Values of `rev.kind`.
 pub(crate) const KIND_PUT: i64 = 1;
@@ -30,7 +30,7 @@ pub(crate) const META_AUTH_REVISION: &str = "auth_revision";
 pub(super) const META_LEASE_CLOCK: &str = "lease_clock";
 /// See [`super::digest`].
 pub(super) const META_DIGESTS: &str = "digests";
-/// Rows after this main revision may be of an earlier release; absent when none is.
+/// Rows after this main revision may lack a checksum; absent when none is.
 pub(super) const META_PACKED: &str = "packed_revision";
 
 pub(super) fn kind_number(kind: RowKind) -> i64 {

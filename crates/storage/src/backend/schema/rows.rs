@@ -5,8 +5,7 @@
 //! rest of a record is in the table `tail`, whose inner pages hold only IDs. The split also decides how well records
 //! share pages. A larger page size would only move the waste to longer records, and make every commit write more.
 //!
-//! The view `rev` joins the two parts. It used to be a table with whole records, and a release that expects that
-//! table can read and write the view.
+//! The view `rev` joins the two parts.
 
 #[cfg(test)]
 mod tests;
@@ -58,22 +57,12 @@ pub(super) const TAILS: &str = "
     END;
 ";
 
-/// The triggers let release 0.1 write to the view. It may rewrite existing rows, and the migration later
-/// upgrades the rows that it writes.
+/// Each version with its whole record, for readers.
 pub(super) const VIEW: &str = "
     CREATE VIEW rev AS SELECT main, sub, kind & 3 AS kind,
         CASE WHEN kind <= 3 THEN record
         ELSE CAST(record || (SELECT bytes FROM tail WHERE id = kind >> 2) AS BLOB) END AS record,
         sum FROM version;
-    CREATE TRIGGER rev_added INSTEAD OF INSERT ON rev BEGIN
-        DELETE FROM version WHERE main = new.main AND sub = new.sub;
-        INSERT INTO version VALUES(new.main, new.sub, new.kind, new.record, NULL);
-        INSERT INTO meta SELECT 'packed_revision', new.main - 1, NULL
-            WHERE NOT EXISTS (SELECT 1 FROM meta WHERE name = 'packed_revision');
-    END;
-    CREATE TRIGGER rev_removed INSTEAD OF DELETE ON rev BEGIN
-        DELETE FROM version WHERE main = old.main AND sub = old.sub;
-    END;
 ";
 
 /// A version of a key.
@@ -131,7 +120,7 @@ pub(crate) fn insert(
     kind: i64,
     record: &[u8],
 ) -> rusqlite::Result<()> {
-    let stored = if tables.compresses() { compressed_if_long(record) } else { record.into() };
+    let stored = compressed_if_long(record);
     let sum = sum(revision, kind, &stored);
     let (head, tail) = stored.split_at(stored.len() - tail_bytes(stored.len()));
     let tail_id = match tail {
@@ -151,7 +140,7 @@ pub(crate) fn insert(
     Ok(())
 }
 
-/// The record as a compressed database stores it. One that fits its row would gain little.
+/// The record as the database stores it. One that fits its row would gain little.
 pub(crate) fn compressed_if_long(record: &[u8]) -> Cow<'_, [u8]> {
     if record.len() > HEAD_BYTES { compressed::stored(record) } else { record.into() }
 }

@@ -1,6 +1,6 @@
 //! A copy of each long record without its value, from which a start builds the index (docs/design/decisions/0024).
 //!
-//! A summary is optional. If it is damaged, or an earlier release wrote the row, the start reads the whole record.
+//! A summary is optional. If it is damaged or missing, the start reads the whole record.
 
 #[cfg(test)]
 mod tests;
@@ -14,7 +14,7 @@ use super::names::KIND_PUT;
 /// A shorter value is cheaper to read at a start than to summarise at every write.
 const VALUE_BYTES_MIN: usize = 2_000;
 
-/// `id` is that of the record's `tail` row. The trigger also runs under earlier releases.
+/// `id` is that of the record's `tail` row.
 pub(super) const TABLE: &str = "
     CREATE TABLE IF NOT EXISTS summary(id INTEGER PRIMARY KEY, skipped INTEGER, record BLOB, sum INTEGER);
     CREATE TRIGGER IF NOT EXISTS summary_removed AFTER DELETE ON version WHEN old.kind > 3 BEGIN
@@ -47,7 +47,7 @@ pub(crate) struct Summaries<'a> {
 }
 
 impl<'a> Summaries<'a> {
-    /// `None` if only earlier releases have written to the database.
+    /// `None` if the database is too old to have the table.
     pub fn open(connection: &'a Connection) -> rusqlite::Result<Option<Self>> {
         if !connection.table_exists(None, "summary")? {
             return Ok(None);

@@ -1,15 +1,15 @@
 //! The connection that writes: every change also updates the digests.
 
-use std::cell::{Cell, RefCell};
+use std::cell::RefCell;
 use std::ops::{Deref, DerefMut};
 
 use rusqlite::types::ValueRef;
 use rusqlite::{Connection, params_from_iter};
 
+use super::checksum;
 use super::digest::{self, Baseline, Digest, Digests};
 use super::names::META_LEASE_CLOCK;
 use super::table::Table;
-use super::{checksum, compressed};
 use crate::backend::error::damaged;
 use crate::backend::sqlite::merge;
 
@@ -20,29 +20,22 @@ pub(crate) struct Tables {
     baseline: Baseline,
     /// Of the open transaction. `begin` reads them from the database, so a rollback needs no undoing here.
     digests: RefCell<Digests>,
-    /// Whether the open transaction compresses long records. `begin` reads this too.
-    compresses: Cell<bool>,
 }
 
 impl Tables {
     pub fn new(connection: Connection, baseline: Baseline) -> Self {
-        Self { connection, baseline, digests: RefCell::default(), compresses: Cell::new(false) }
+        Self { connection, baseline, digests: RefCell::default() }
     }
 
     /// Starts a transaction.
     pub fn begin(&self) -> rusqlite::Result<()> {
         self.execute_batch("BEGIN IMMEDIATE")?;
         self.digests.replace(self.baseline.expected(self)?);
-        self.compresses.set(compressed::is_enabled(self)?);
         if !self.digests.borrow().are_stored {
-            // An earlier release wrote last, and may have applied renewals without clearing their checkpoints.
+            // A release without digests wrote last, and may have applied renewals without clearing their checkpoints.
             self.remove(Table::META, &[META_LEASE_CLOCK.into()])?;
         }
         Ok(())
-    }
-
-    pub(super) fn compresses(&self) -> bool {
-        self.compresses.get()
     }
 
     /// Stores the digests and commits.

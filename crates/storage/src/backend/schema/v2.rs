@@ -1,5 +1,4 @@
-//! Storage of v2 keys. The first v2 write creates the tables and raises the format version, so that earlier
-//! releases reject the database: they would otherwise run, and send snapshots, without the keys.
+//! Storage of v2 keys.
 
 #[cfg(test)]
 mod tests;
@@ -18,25 +17,16 @@ use super::table::Table;
 use super::tables::Tables;
 use crate::backend::error::damaged;
 
-const TABLES: &str = "
+pub(super) const TABLES: &str = "
     CREATE TABLE v2_node(path TEXT PRIMARY KEY NOT NULL, node BLOB NOT NULL, sum INTEGER) WITHOUT ROWID;
     CREATE TABLE v2_event(idx INTEGER PRIMARY KEY, event BLOB NOT NULL, sum INTEGER);
 ";
 
-/// Whether the v2 tables exist.
+/// Whether the v2 tables exist. An old database lacks them until its first write.
 pub(crate) fn is_there(connection: &Connection) -> rusqlite::Result<bool> {
     let version: i64 =
         connection.prepare_cached("PRAGMA user_version")?.query_row([], |row| row.get(0))?;
     Ok(version >= FORMAT_WITH_V2)
-}
-
-/// Makes the tables when they are missing; part of the transaction that is open.
-pub(super) fn upgrade(connection: &Connection) -> rusqlite::Result<()> {
-    if !is_there(connection)? {
-        connection.execute_batch(TABLES)?;
-        connection.pragma_update(None, "user_version", FORMAT_WITH_V2)?;
-    }
-    Ok(())
 }
 
 /// A transaction's changes to the v2 tree. They are written at its end: each node once and in table order, and only
@@ -66,7 +56,6 @@ impl Changes {
         if self.events.is_empty() {
             return Ok(());
         }
-        upgrade(connection)?;
         self.write_nodes(connection)?;
         // Delete old events first, so that the new ones reuse their pages.
         remove_events_before(connection, self.from)?;
@@ -126,13 +115,11 @@ fn put_event(connection: &Tables, index: u64, event: &[u8]) -> rusqlite::Result<
 
 /// Stores a node received in a snapshot.
 pub(crate) fn receive_node(connection: &Tables, path: &str, node: &[u8]) -> rusqlite::Result<()> {
-    upgrade(connection)?;
     put_node(connection, path, node)
 }
 
 /// Stores an event received in a snapshot.
 pub(crate) fn receive_event(connection: &Tables, index: u64, event: &[u8]) -> rusqlite::Result<()> {
-    upgrade(connection)?;
     put_event(connection, index, event)
 }
 

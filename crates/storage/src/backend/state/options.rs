@@ -25,9 +25,6 @@ pub struct BackendOptions {
     pub commit_observer: Option<CommitObserver>,
     /// When enqueued batches are committed.
     pub batching: Batching,
-    /// Compress the new rows of a database that an earlier release created, which that release then cannot open. A new
-    /// database is always compressed.
-    pub compresses: bool,
     /// Called when disk space is low, so that the caller can free space outside the database.
     pub on_short: Option<LowSpaceObserver>,
 }
@@ -40,7 +37,6 @@ impl BackendOptions {
             on_fatal: None,
             commit_observer: None,
             batching: Batching::default(),
-            compresses: false,
             on_short: None,
         }
     }

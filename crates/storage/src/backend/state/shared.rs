@@ -46,8 +46,6 @@ pub(crate) struct Shared {
     pub state: Mutex<WriterStatus>,
     pub progress: ProgressCounters,
     pub directory: PathBuf,
-    /// The database is compressed, or will be from the first write. One that replaces it must be too.
-    pub compresses: bool,
     pub on_fatal: Option<FailureObserver>,
     pub commit_observer: Option<CommitObserver>,
     pub on_short: Option<LowSpaceObserver>,

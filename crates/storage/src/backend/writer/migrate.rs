@@ -2,7 +2,6 @@
 
 use super::Writer;
 use crate::backend::error::BackendError;
-use crate::backend::schema::compressed_format;
 use crate::backend::schema::migration::Migration;
 
 /// Progress is logged in steps of this many percent.
@@ -12,11 +11,7 @@ impl Writer {
     /// Upgrades the schema. This is not done when the database is opened, because it would fail on a full disk.
     pub(super) fn upgrade(&mut self) -> rusqlite::Result<()> {
         if self.migration.is_none() {
-            let migration = Migration::begin(&self.connection)?;
-            if self.shared.compresses {
-                compressed_format::upgrade(&self.connection)?;
-            }
-            self.migration = Some(migration);
+            self.migration = Some(Migration::begin(&self.connection)?);
         }
         Ok(())
     }
@@ -40,7 +35,7 @@ impl Writer {
         Ok(true)
     }
 
-    /// Whether rows of an earlier release are left.
+    /// Whether rows without a checksum are left.
     pub(super) fn is_migrating(&self) -> bool {
         self.migration.as_ref().is_some_and(|migration| !migration.is_done())
     }

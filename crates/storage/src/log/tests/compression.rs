@@ -1,12 +1,11 @@
-//! Compressed entries, and logs that release 0.5 must still read.
+//! Compressed entries.
 
 use super::*;
 use crate::compression::tests::text;
 use crate::faulty_files::Unsynced;
 
-fn open_with(fs: &Faulty, compresses: bool) -> Log {
-    let options =
-        LogOptions { compresses, segment_bytes: 32 << 10, tail_cache_bytes_max: 0, ..options() };
+fn open_uncached(fs: &Faulty) -> Log {
+    let options = LogOptions { segment_bytes: 32 << 10, tail_cache_bytes_max: 0, ..options() };
     Log::open_in(Arc::new(fs.clone()), options).expect("the log opens").0
 }
 
@@ -28,7 +27,7 @@ fn segments(fs: &Faulty) -> Vec<(u8, bool)> {
 #[test]
 fn truncation_and_purge_may_end_inside_a_compressed_record() {
     let fs = Faulty::default();
-    let log = open_with(&fs, true);
+    let log = open_uncached(&fs);
     append(&log, texts(1, 0..20)).unwrap();
     wait(|done| log.truncate_after(Some(at(1, 11)), done)).unwrap();
     assert_eq!(all(&log), texts(1, 0..12));
@@ -37,7 +36,7 @@ fn truncation_and_purge_may_end_inside_a_compressed_record() {
     assert_eq!(segments(&fs), [(2, true)]);
 
     let expected = [texts(1, 5..12), texts(2, 12..18)].concat();
-    let restarted = open_with(&fs.after_crash(Unsynced::Kept), true);
+    let restarted = open_uncached(&fs.after_crash(Unsynced::Kept));
     for log in [log, restarted] {
         assert_eq!(all(&log), expected);
         assert_eq!(log.read(10, 14, u64::MAX).unwrap(), expected[5..9]);
@@ -49,15 +48,28 @@ fn truncation_and_purge_may_end_inside_a_compressed_record() {
 }
 
 #[test]
-fn earlier_log_is_compressed_only_on_request_and_only_in_new_segments() {
+fn segment_of_format_1_gets_no_compressed_record() {
     let fs = Faulty::default();
-    for (first, compresses) in [(0, false), (50, true)] {
-        let log = open_with(&fs, compresses);
-        for first in (first..first + 50).step_by(10) {
-            append(&log, texts(1, first..first + 10)).unwrap();
-        }
-        assert_eq!(all(&log), texts(1, 0..first + 50));
-        log.close();
+    open_uncached(&fs).close();
+    let mut payload = format::Summary::default().encode(1);
+    payload[format::MAGIC.len()] = 1;
+    let (kind, position) = (format::Kind::Header, LogPosition::default());
+    let mut segment = Vec::new();
+    format::encode(
+        &mut segment,
+        1,
+        0,
+        0,
+        &format::Draft { kind, tag: 0, position, payload: &payload },
+    );
+    segment.resize(32 << 10, 0);
+    fs.set_contents(&fs.paths(".wal")[0], segment);
+
+    let log = open_uncached(&fs);
+    for first in (0..50).step_by(10) {
+        append(&log, texts(1, first..first + 10)).unwrap();
     }
-    assert_eq!(segments(&fs), [(1, false), (1, false), (2, true), (2, true)]);
+    assert_eq!(all(&log), texts(1, 0..50));
+    log.close();
+    assert_eq!(segments(&fs), [(1, false), (2, true)]);
 }

@@ -1,4 +1,4 @@
-//! The limits in force: those of the table, and those that release 0.5 stores as roles.
+//! The limits in force: those of the table, and those that are stored as roles, as in a snapshot file or an old database.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
@@ -60,11 +60,6 @@ impl LimitTable {
     /// Whether any limit is stored as a role.
     pub fn has_roles(&self) -> bool {
         self.sources.values().any(|sources| !sources.roles.is_empty())
-    }
-
-    /// Whether any limit is stored in the table, which only members of release 0.6 or later can do.
-    pub fn has_rows(&self) -> bool {
-        self.sources.values().any(|sources| sources.row.is_some())
     }
 
     /// Each limit that is stored as a role, with the names of all roles of its target.

@@ -1,5 +1,6 @@
 //! Bits that flip in the file.
 
+use std::collections::HashSet;
 use std::fs;
 use std::os::unix::fs::FileExt;
 use std::sync::{Arc, mpsc};
@@ -9,15 +10,20 @@ use store::{AuthChange, Change, History, LeaseId, MemberAttributes, MemberId, Op
 use tempfile::TempDir;
 
 use crate::backend::files;
-use crate::backend::tests::{batch, open, row, row_with, uncompressed_directory};
+use crate::backend::tests::{batch, directory, open, row, row_with};
+use crate::compression::tests::noise;
 use crate::{Backend, BackendError, BackendOptions};
 
-/// Every byte of the value of this revision is its number.
+/// The revision whose value is damaged.
 const MAIN: u8 = 0xa5;
 
-/// Uncompressed, so that the value can be found in the file.
+/// A value that is stored uncompressed, and in which every run of 16 bytes can be found in the file.
+fn value(bytes: usize) -> Vec<u8> {
+    noise(MAIN.into(), bytes)
+}
+
 fn written(changes: Vec<Change>) -> TempDir {
-    let place = uncompressed_directory();
+    let place = directory();
     open(&place).enqueue(batch(1, changes));
     place
 }
@@ -26,10 +32,13 @@ fn written(changes: Vec<Change>) -> TempDir {
 fn flip(place: &TempDir, is_last: bool) {
     let path = files::state_path(place.path(), 1);
     let bytes = fs::read(&path).unwrap();
-    let (mut runs, is_value) = (bytes.windows(16), |run: &[u8]| run == [MAIN; 16]);
+    let longest = value(20_000);
+    let runs_of_value: HashSet<&[u8]> = longest.windows(16).collect();
+    let (mut runs, is_value) = (bytes.windows(16), |run: &[u8]| runs_of_value.contains(run));
     let at = if is_last { runs.rposition(is_value) } else { runs.position(is_value) };
     let file = fs::File::options().write(true).open(&path).unwrap();
-    file.write_all_at(&[MAIN ^ 4], at.unwrap() as u64 + 8).unwrap();
+    let at = at.unwrap() + 8;
+    file.write_all_at(&[bytes[at] ^ 4], at as u64).unwrap();
 }
 
 fn send_snapshot(backend: &Backend) -> Result<(), BackendError> {
@@ -41,7 +50,7 @@ fn send_snapshot(backend: &Backend) -> Result<(), BackendError> {
 #[test]
 fn flipped_bit_in_a_row_tail_or_overflow_page_prevents_startup() {
     for (value_bytes, is_last) in [(100, false), (1_500, false), (1_500, true), (20_000, true)] {
-        let place = written(vec![row_with(MAIN.into(), &vec![MAIN; value_bytes])]);
+        let place = written(vec![row_with(MAIN.into(), &value(value_bytes))]);
         flip(&place, is_last);
         let error = open(&place).load(Options::default()).err().expect("refused");
         assert!(matches!(error, BackendError::Corrupt { .. }), "{error}");
@@ -58,7 +67,7 @@ fn bit_flip_at_runtime_is_never_served_and_stops_the_member() {
         |backend| backend.export(None).unwrap().each_row(|_| Ok::<_, BackendError>(())).is_err(),
     ];
     for refuses in refusals {
-        let place = written(vec![row_with(MAIN.into(), &[MAIN; 100])]);
+        let place = written(vec![row_with(MAIN.into(), &value(100))]);
         let (sender, fatal) = mpsc::channel();
         let mut options = BackendOptions::new(place.path());
         options.on_fatal = Some(Arc::new(move |error| sender.send(error.clone()).unwrap()));

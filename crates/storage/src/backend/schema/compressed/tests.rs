@@ -1,27 +1,27 @@
-//! Compressed rows, and databases that release 0.5 must still open.
+//! Compressed rows.
 
+use rusqlite::Connection;
 use store::{Change, History, Options, Record, RecordView, Revision};
 use tempfile::TempDir;
 
 use super::*;
 use crate::backend::files;
-use crate::backend::tests::{batch, directory, flush, open, row_with, uncompressed_directory};
+use crate::backend::tests::{batch, directory, flush, old_directory, open, row_with};
 use crate::compression::tests::{noise, text};
-use crate::{Backend, BackendError, BackendOptions, sample};
+use crate::{Backend, BackendError, sample};
 
 fn database(place: &TempDir) -> Connection {
     let (_, path) = files::current_state(place.path()).unwrap().unwrap();
     Connection::open(path).unwrap()
 }
 
-/// Whether the closed database has the new format, and the main revisions of its compressed rows.
-fn compressed_rows(place: &TempDir) -> (bool, Vec<i64>) {
+/// The format of the closed database, and the main revisions of its compressed rows.
+fn compressed_rows(place: &TempDir) -> (i64, Vec<i64>) {
     let connection = database(place);
     let sql = "SELECT main FROM rev WHERE substr(record, 1, 4) = x'28b52ffd' ORDER BY main";
     let mut select = connection.prepare(sql).unwrap();
     let mains = select.query_map([], |row| row.get(0)).unwrap().map(Result::unwrap).collect();
-    assert_eq!(Backend::is_compressed(place.path()).unwrap(), is_enabled(&connection).unwrap());
-    (is_enabled(&connection).unwrap(), mains)
+    (connection.pragma_query_value(None, "user_version", |row| row.get(0)).unwrap(), mains)
 }
 
 fn write(backend: &Backend, main: i64) {
@@ -54,55 +54,37 @@ fn only_long_rows_that_shrink_are_compressed_and_every_reader_gets_them_whole() 
         looks_compressed,
     ];
     let changes: Vec<_> = (2..).zip(&values).map(|(main, value)| row_with(main, value)).collect();
-    let (new, old) = (directory(), uncompressed_directory());
-    for place in [&new, &old] {
-        open(place).enqueue(batch(1, changes.clone()));
-    }
-    assert_eq!(compressed_rows(&new), (true, vec![3, 4, 6]));
-    assert_eq!(compressed_rows(&old), (false, vec![]));
+    let place = directory();
+    open(&place).enqueue(batch(1, changes.clone()));
+    assert_eq!(compressed_rows(&place), (4, vec![3, 4, 6]));
 
-    let (new, old) = (open(&new), open(&old));
-    let bytes_in_use = old.load(Options::default()).unwrap().bytes_in_use();
-    assert_eq!(
-        new.load_summaries_above(0, Options::default()).unwrap().bytes_in_use(),
-        bytes_in_use
-    );
-    assert_eq!(new.load(Options::default()).unwrap().bytes_in_use(), bytes_in_use);
+    let (backend, other_place) = (open(&place), directory());
+    let receiver = open(&other_place);
+    install(&receiver, &sample::snapshot(&backend).unwrap());
+    let bytes_in_use = backend.load(Options::default()).unwrap().bytes_in_use();
+    assert!(bytes_in_use > values.iter().map(|value| value.len() as u64).sum());
+    let from_summaries = backend.load_summaries_above(0, Options::default()).unwrap();
+    assert_eq!(from_summaries.bytes_in_use(), bytes_in_use);
     for change in &changes {
         let Change::Row(row) = change else { unreachable!() };
-        assert!(History::load(&new, row.revision).unwrap() == row.record);
+        assert!(History::load(&backend, row.revision).unwrap() == row.record);
+        assert!(History::load(&receiver, row.revision).unwrap() == row.record);
     }
-    assert!(sample::snapshot(&new).unwrap() == sample::snapshot(&old).unwrap());
-    assert!(sample::export(&new).unwrap() == sample::export(&old).unwrap());
+    assert!(sample::export(&backend).unwrap() == sample::export(&receiver).unwrap());
 }
 
 #[test]
-fn earlier_database_keeps_its_format_through_a_snapshot_until_compression_is_requested() {
-    let (leader, place) = (directory(), uncompressed_directory());
-    let leader = open(&leader);
+fn old_database_is_raised_by_its_first_write_and_by_a_snapshot() {
+    let (written, replaced) = (old_directory(), old_directory());
+    assert_eq!(compressed_rows(&written), (1, vec![]));
+    let leader = open(&written);
     write(&leader, 2);
-    let backend = open(&place);
-    install(&backend, &sample::snapshot(&leader).unwrap());
-    write(&backend, 3);
-    drop(backend);
-    assert_eq!(compressed_rows(&place), (false, vec![]));
-
-    let options = BackendOptions { compresses: true, ..BackendOptions::new(place.path()) };
-    write(&Backend::open(options).unwrap(), 4);
-    write(&open(&place), 5);
-    assert_eq!(compressed_rows(&place), (true, vec![4, 5]));
-
-    let backend = open(&place);
-    install(&backend, &sample::snapshot(&leader).unwrap());
-    write(&backend, 3);
-    drop(backend);
-    assert_eq!(compressed_rows(&place), (true, vec![2, 3]));
-}
-
-#[test]
-fn directory_without_a_database_counts_as_compressed() {
-    assert!(Backend::is_compressed(directory().path()).unwrap());
-    assert!(Backend::is_compressed(&directory().path().join("absent")).unwrap());
+    let follower = open(&replaced);
+    install(&follower, &sample::snapshot(&leader).unwrap());
+    write(&follower, 3);
+    drop((leader, follower));
+    assert_eq!(compressed_rows(&written), (4, vec![2]));
+    assert_eq!(compressed_rows(&replaced), (4, vec![2, 3]));
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! Detection of missing rows, and writes by earlier releases that must not be mistaken for damage.
+//! Detection of missing rows, and blank digests, which must not be mistaken for damage.
 
 use std::fs;
 use std::ops::ControlFlow;
@@ -15,7 +15,7 @@ use crate::backend::tests::{batch, directory, flush, open, row, scan};
 use crate::sample::{self, COMPACTED, watched, written};
 use crate::{Backend, BackendError, BackendOptions};
 
-/// What every transaction of an earlier release ends with.
+/// What every transaction of a release without digests ends with.
 const EARLIER_COMMIT: &str = "REPLACE INTO meta SELECT * FROM meta WHERE name = 'position'";
 
 fn execute(place: &TempDir, sql: &str) {
@@ -130,9 +130,11 @@ fn rows_removed_by_compaction_are_not_corruption() {
 }
 
 #[test]
-fn an_earlier_release_may_write_between_two_starts() {
+fn database_with_blank_digests_opens_and_gets_new_ones() {
     // Physical compaction removes rows without moving the position.
-    for write in ["DELETE FROM rev WHERE main = 21", "REPLACE INTO lease(id, ttl_s) VALUES(3, 9)"] {
+    for write in
+        ["DELETE FROM version WHERE main = 21", "REPLACE INTO lease(id, ttl_s) VALUES(3, 9)"]
+    {
         let place = written();
         execute(&place, &format!("{write}; {EARLIER_COMMIT}"));
         let (backend, fatal) = watched(&place);

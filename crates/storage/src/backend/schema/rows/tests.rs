@@ -9,6 +9,7 @@ use tempfile::TempDir;
 use super::*;
 use crate::backend::tests::{batch, directory, flush, image, open, row, scan, shrink};
 use crate::backend::{Backend, files, schema};
+use crate::compression::tests::noise;
 
 /// The maximum ratio of database size to value bytes.
 const SHARE_MAX: f64 = 1.7;
@@ -28,7 +29,7 @@ fn count(connection: &Connection, pragma: &str) -> i64 {
 fn records_of_every_size_share_pages() {
     let sizes = (100..1_000).step_by(100).chain((1_000..11_000).step_by(250));
     for value_bytes in sizes.chain((12_000..=100_000).step_by(8_000)) {
-        let connection = schema::create(Path::new(":memory:"), false).unwrap();
+        let connection = schema::create(Path::new(":memory:")).unwrap();
         let empty = count(&connection, "page_count");
         connection.execute_batch("BEGIN").unwrap();
         let rows = (600_000 / value_bytes as i64).max(20);
@@ -46,7 +47,7 @@ fn records_of_every_size_share_pages() {
 /// Regression test: with 10 GB of 4 KiB values, finding one row read 27 pages from the disk.
 #[test]
 fn rows_of_version_have_no_overflow_pages() {
-    let connection = schema::create(Path::new(":memory:"), false).unwrap();
+    let connection = schema::create(Path::new(":memory:")).unwrap();
     for (main, value_bytes) in (1..).zip((0..13_000).step_by(37).chain([1 << 20])) {
         let revision = Revision::new(i64::MAX / 4 + main, 1 << 20);
         insert(&connection, revision, schema::KIND_PUT, &record(main, value_bytes)).unwrap();
@@ -61,12 +62,12 @@ fn rows_of_version_have_no_overflow_pages() {
 fn records_just_above_a_row_leave_version_small_and_fill_their_pages() {
     const ROWS: usize = 1_200;
     for record_bytes in [977, 1_050, 2_000, 2_100] {
-        let connection = schema::create(Path::new(":memory:"), false).unwrap();
+        let connection = schema::create(Path::new(":memory:")).unwrap();
         let empty = count(&connection, "page_count");
         // The IDs of a cluster that has written for years.
         connection.execute_batch("BEGIN; INSERT INTO tail VALUES(1 << 34, x'')").unwrap();
         for main in 1..=ROWS as i64 {
-            insert(&connection, Revision::new(main, 0), schema::KIND_PUT, &vec![7; record_bytes])
+            insert(&connection, Revision::new(main, 0), schema::KIND_PUT, &noise(1, record_bytes))
                 .unwrap();
         }
         let heads = "SELECT max(length(record)) FROM version";
@@ -77,11 +78,11 @@ fn records_just_above_a_row_leave_version_small_and_fill_their_pages() {
     }
 }
 
-/// The statement with which the previous release wrote a row.
+/// The statement with which release 0.1 wrote a row.
 const INSERT_BEFORE: &str =
     "INSERT OR REPLACE INTO rev(main, sub, kind, record) VALUES(?1, ?2, ?3, ?4)";
 
-/// A database as the release before left it, with rows from 1 to `rows`.
+/// A database as release 0.1 left it, with rows from 1 to `rows`.
 fn before(directory: &TempDir, rows: i64, value_bytes: usize) {
     open(directory).close();
     let path = files::state_path(directory.path(), 1);
@@ -96,6 +97,7 @@ fn before(directory: &TempDir, rows: i64, value_bytes: usize) {
              ALTER TABLE meta DROP COLUMN sum; ALTER TABLE lease DROP COLUMN sum;
              ALTER TABLE alarm DROP COLUMN sum; ALTER TABLE member DROP COLUMN sum;
              ALTER TABLE auth_user DROP COLUMN sum; ALTER TABLE auth_role DROP COLUMN sum;
+             DROP TABLE v2_node; DROP TABLE v2_event; DROP TABLE limits; PRAGMA user_version = 1;
              BEGIN;",
         )
         .unwrap();
@@ -119,7 +121,7 @@ fn assert_whole(backend: &Backend, mains: impl Iterator<Item = i64>, value_bytes
 }
 
 #[test]
-fn previous_release_database_opens_unchanged_and_shrinks_on_request() {
+fn oldest_database_opens_unchanged_and_shrinks_on_request() {
     const ROWS: i64 = 5_000;
     let temporary = directory();
     before(&temporary, ROWS, 1_500);
@@ -189,48 +191,4 @@ fn kill_during_repacking_loses_no_rows_and_repacking_resumes() {
         assert!((found.size_bytes() as f64) < SHARE_MAX * (1_500 * ROWS) as f64);
         assert_whole(&found, 1..=ROWS, 1_500);
     }
-}
-
-/// Rolling back an upgrade must not lose the member's data.
-#[test]
-fn previous_release_can_read_and_write_this_database() {
-    // Split, wholly in `tail`, and split with overflow pages.
-    [1_500, 4_096, 6_000].into_iter().for_each(roll_back_and_upgrade_again);
-}
-
-fn roll_back_and_upgrade_again(value_bytes: usize) {
-    let temporary = directory();
-    let backend = open(&temporary);
-    backend.enqueue(batch(1, (1..=50).map(|main| row(main, value_bytes)).collect()));
-    backend.close();
-    let path = files::state_path(temporary.path(), 1);
-    let connection = Connection::open_with_flags(&path, OpenFlags::default()).unwrap();
-    let read = |main: i64| -> (i64, Vec<u8>) {
-        let sql = "SELECT main, sub, kind, record FROM rev WHERE main = ?1 AND sub = ?2";
-        connection.query_row(sql, [main, 0], |row| Ok((row.get(2)?, row.get(3)?))).unwrap()
-    };
-    assert_eq!(read(7), (schema::KIND_PUT, record(7, value_bytes)));
-    for main in 41..=60 {
-        let values = params![main, 0, schema::KIND_PUT, record(main, value_bytes)];
-        connection.execute(INSERT_BEFORE, values).unwrap();
-    }
-    assert_eq!(read(41), (schema::KIND_PUT, record(41, value_bytes)));
-    connection.execute("DELETE FROM rev WHERE main = ?1 AND sub = ?2", [1, 0]).unwrap();
-    let position = "INSERT OR REPLACE INTO meta(name, value) VALUES('position', ?1)";
-    connection.execute(position, [crate::LogPosition::new(1, 2).to_bytes()]).unwrap();
-    let tails = "SELECT count(*) FROM tail";
-    let tails = || connection.query_row(tails, [], |row| row.get::<_, i64>(0)).unwrap();
-    assert_eq!(tails(), 39, "tails of rows 2 to 40");
-    drop(connection);
-
-    let backend = open(&temporary);
-    backend.load(Default::default()).unwrap();
-    assert_whole(&backend, 2..=60, value_bytes);
-    shrink(&backend);
-    assert_whole(&backend, 2..=60, value_bytes);
-    backend.load(Default::default()).unwrap();
-    let count = |connection: &Connection| {
-        connection.query_row("SELECT count(*) FROM tail", [], |row| row.get::<_, i64>(0))
-    };
-    assert_eq!(backend.generation().read(count).unwrap(), 59, "packed once more");
 }

@@ -7,7 +7,7 @@ use store::v2::{DeleteScope, Index, New, Path, Request, Tree, UnixNanos, Write};
 use store::{Change, Options};
 use tempfile::TempDir;
 
-use crate::backend::tests::{batch, directory, flush, open, row, uncompressed_directory};
+use crate::backend::tests::{batch, directory, flush, old_directory, open, row};
 use crate::{Backend, BackendError};
 
 /// A v2 tree and the changes that it has produced for the database.
@@ -100,26 +100,17 @@ fn raising_the_revision_keeps_the_format_of_a_database_without_v2_writes() {
     assert_eq!(format(&temporary), before);
 }
 
-/// An earlier release would run without the keys, and members that received its snapshots would never have them. It
-/// must reject the format version with "upgrade this member".
 #[test]
-fn database_format_changes_only_with_the_first_v2_key() {
-    let temporary = uncompressed_directory();
-    let backend = open(&temporary);
-    backend.enqueue(batch(1, vec![row(2, 10)]));
-    backend.close();
-    drop(backend);
-    assert_eq!(format(&temporary), 1);
+fn database_without_the_tables_gets_them_with_its_first_write() {
+    let temporary = old_directory();
     let backend = open(&temporary);
     assert_is_there(&backend, &Tree::default());
     let written = written(9);
-    backend.enqueue(batch(2, written.changes));
+    backend.enqueue(batch(1, written.changes));
     backend.close();
     drop(backend);
-    assert_eq!(format(&temporary), 2);
-    let backend = open(&temporary);
-    assert_is_there(&backend, &written.tree);
-    assert_eq!(backend.load(Options::default()).unwrap().current_revision(), 2);
+    assert_eq!(format(&temporary), 4);
+    assert_is_there(&open(&temporary), &written.tree);
 }
 
 fn sent(from: &Backend, to: &Backend) {
@@ -149,21 +140,6 @@ fn keys_and_events_are_included_in_a_snapshot() {
     target.close();
     drop(target);
     assert_is_there(&open(&there), &new.tree);
-}
-
-#[test]
-fn snapshot_without_v2_keys_is_readable_by_earlier_releases() {
-    let (here, there) = (directory(), uncompressed_directory());
-    let (source, target) = (open(&here), open(&there));
-    source.enqueue(batch(1, vec![row(2, 10)]));
-    flush(&source);
-    sent(&source, &target);
-    assert_is_there(&target, &Tree::default());
-    target.close();
-    drop(target);
-    let received = Connection::open(there.path().join("state-00000002.db")).unwrap();
-    let format: i64 = received.pragma_query_value(None, "user_version", |row| row.get(0)).unwrap();
-    assert_eq!(format, 1);
 }
 
 /// A member that skipped the damaged row would diverge from the others.

@@ -31,7 +31,7 @@ pub fn limit(data: &[u8]) -> Result<&[u8], Errno> {
 fn filled(commit: fn(&Tables) -> rusqlite::Result<()>) -> rusqlite::Result<Vec<u8>> {
     let place = tempfile::tempdir().unwrap();
     let path = place.path().join("new.db");
-    let tables = schema::create(&path, false).unwrap();
+    let tables = schema::create(&path).unwrap();
     WRITES.set(0);
     for first in [2, 102, 202] {
         let row = |main: i64| {
@@ -91,7 +91,7 @@ impl Active {
     fn new(cache_pages: i64) -> Self {
         let place = tempfile::tempdir().unwrap();
         let path = place.path().join("active.db");
-        schema::create(&path, false).unwrap().close().unwrap();
+        schema::create(&path).unwrap().close().unwrap();
         let writer = Tables::new(schema::open_writer(&path).unwrap(), Baseline::default());
         writer.pragma_update(None, "cache_size", cache_pages).unwrap();
         Self { writer, path, _place: place }
