@@ -23,7 +23,7 @@ jobs:
     steps:
       - uses: actions/checkout@v4
         with:
-          # .ci/run finds the changed paths in the history, and the upgrade tests build an earlier release from it.
+          # .ci/run finds the changed paths in the history, and the upgrade tests build the previous release from it.
           fetch-depth: 0
           persist-credentials: false
       - uses: ./.github/actions/setup

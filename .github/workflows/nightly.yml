@@ -39,7 +39,7 @@ jobs:
     steps:
       - uses: actions/checkout@v4
         with:
-          # The upgrade tests build an earlier release from the history.
+          # The upgrade tests build the previous release from the history.
           fetch-depth: 0
           persist-credentials: false
       - uses: ./.github/actions/setup

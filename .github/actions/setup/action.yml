@@ -1,7 +1,7 @@
 name: Set up the build
 description: >-
   Prepares a privileged Debian container with Rust: installs the lint and test tools, starts Docker, and restores the
-  build cache. `cargo xtask test` installs the remaining tools with apt-get, pip and micromamba.
+  build cache. `cargo xtask lint` and `test` install the remaining tools with apt-get, pip and micromamba.
 inputs:
   cache:
     description: Whether to restore and save the build cache.
@@ -18,7 +18,7 @@ runs:
     - uses: taiki-e/install-action@v2
       with:
         tool: cargo-nextest,cargo-deny
-    # Without micromamba, the tests that need Helm, kubectl or MinIO are skipped.
+    # Without micromamba, the tests that need Helm, kubectl or MinIO are skipped, and lint fails on shell and Go files.
     - uses: mamba-org/setup-micromamba@v2
       with:
         micromamba-binary-path: /usr/local/bin/micromamba
