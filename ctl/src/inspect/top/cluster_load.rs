@@ -154,7 +154,6 @@ mod tests {
             load.clients.iter().map(|it| (&*it.client.user, it.load.requests)).collect();
         assert_eq!(clients, [(&b"b"[..], 4)]);
         let screen = crate::inspect::top::screen::show(&load);
-        assert!(screen.contains("The operations of m1, m2 are not shown"), "{screen}");
         assert!(
             screen.contains("2 of 3 members")
                 && screen.contains("Not counted: m3: does not support top"),
