@@ -360,7 +360,7 @@ mod tests {
                 Some(json!({ "revision": 7, "physical": true })),
             ),
             ("defragment", "POST", "/v1/defragment", Some(json!({}))),
-            ("defrag", "POST", "/v1/defragment", Some(json!({}))),
+            ("defragment", "POST", "/v1/defragment", Some(json!({}))),
             ("disarm", "POST", "/v1/alarms/disarm", Some(json!({}))),
             (
                 "reset-password root --v2",

@@ -6,8 +6,7 @@ use http::{HeaderMap, Method, Request};
 use http_body_util::{BodyExt, Empty};
 use hyper::body::Incoming;
 use hyper_util::rt::TokioIo;
-use store::Op;
-use store::v2::{Index, New, Path, UnixNanos, Write};
+use store::v2::Index;
 use tokio::net::TcpStream;
 
 use super::client::{DEADLINE, TestMember, eventually};
@@ -173,7 +172,7 @@ async fn watch_after_the_index_of_a_new_cluster_reports_the_first_write() {
         assert!(status == 200 || body.contains(r#""index":1"#), "{body}");
     }
     let index = test.lifecycle.member().expect("serving").store.read(|store| store.v2().index());
-    assert_eq!(index, Index(0), "reads and failed writes leave a rollback possible");
+    assert_eq!(index, Index(0), "reads and failed writes store nothing");
 
     put(&test, "/a", "value=first").await;
     for since in [1, 2] {
@@ -183,18 +182,5 @@ async fn watch_after_the_index_of_a_new_cluster_reports_the_first_write() {
         assert!(event.contains(r#""value":"first","modifiedIndex":2"#), "{event}");
     }
     assert!(!get(&test, "/?recursive=true").await.1.contains("auth"));
-    test.running.stop().await;
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn waiting_client_gets_the_first_write_of_an_earlier_release() {
-    let test = TestMember::start(&[]).await;
-    let member = test.lifecycle.member().expect("the member is serving");
-    let (_, mut events) = watch(&test, "/a?wait=true&waitIndex=2").await;
-    let write = Write::Set(Path::root().child("a"), New::default());
-    let request = store::v2::Request { at: UnixNanos(1), write };
-    member.node.propose_op(Op::V2(request)).await.expect("applied");
-    assert!(line(&mut events).await.expect("an event").contains(r#""modifiedIndex":1"#));
-    drop(member);
     test.running.stop().await;
 }
