@@ -168,6 +168,12 @@ mod tests {
     }
 
     #[test]
+    fn the_workspaces_list_of_exempt_files_is_current() {
+        let outcome = not_exempt(&crate::step::root());
+        assert!(outcome.is_ok(), "{outcome:?}");
+    }
+
+    #[test]
     fn only_the_first_line_names_the_interpreter() {
         for (text, expected) in [
             ("#! /bin/sh -e\n", Some(Language::Shell)),

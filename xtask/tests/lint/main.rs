@@ -2,7 +2,8 @@
 
 #![allow(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
-use std::fs;
+use std::fs::{self, Permissions};
+use std::os::unix::fs::PermissionsExt;
 use std::process::{Command, ExitCode, Output};
 
 use quorate_tests::{Suite, cases, provided};
@@ -87,7 +88,10 @@ fn lint(mut xtask: Command, files: &[(&str, &str)]) -> Output {
     for (name, text) in files {
         let path = directory.path().join(name);
         fs::create_dir_all(path.parent().unwrap()).unwrap();
-        fs::write(path, text).unwrap();
+        fs::write(&path, text).unwrap();
+        if text.starts_with("#!") {
+            fs::set_permissions(path, Permissions::from_mode(0o755)).unwrap();
+        }
         xtask.arg(name);
     }
     xtask.output().unwrap()
