@@ -9,8 +9,9 @@ use crate::manifests::rendered::{Rendered, items};
 use crate::manifests::{rules, schemas};
 
 /// The cases that need only Helm.
-pub const CASES: [(&str, fn()); 22] = [
+pub const CASES: [(&str, fn()); 23] = [
     ("keeps_the_running_size_and_token", keeps_the_running_size_and_token),
+    ("refuses_to_upgrade_an_outdated_release", refuses_to_upgrade_an_outdated_release),
     ("counts_no_job_as_a_member", counts_no_job_as_a_member),
     ("mounts_the_configuration", mounts_the_configuration),
     (
@@ -54,6 +55,7 @@ const REFUSED: [&[(&str, &str)]; 3] = [
         ("auth.client.secureTransport=true", "auth.client.existingSecret"),
         ("auth.peer.enableAuthentication=true", "auth.peer.enableAuthentication"),
         ("configuration=a", "configuration"),
+        ("image.tag=0.5.0", "image.tag"),
         ("command={etcd}", "command"),
         ("customLivenessProbe.exec.command={/opt/bitnami/scripts/a.sh}", "customLivenessProbe"),
         ("podManagementPolicy=OrderedReady", "podManagementPolicy"),
@@ -238,6 +240,28 @@ fn keeps_the_running_size_and_token() {
     };
     assert_eq!(label(&[NO_AUTH]), "true");
     assert_eq!(label(&[NO_AUTH, "--set=replicaCount=3"]), Value::Null);
+}
+
+fn refuses_to_upgrade_an_outdated_release() {
+    for (chart, image, pods, is_refused) in [
+        ("0.5.0", "quorate:0.5.0", 3, true),
+        ("0.6.0", "registry.example:5000/quorate:0.5.0", 3, true),
+        ("0.5.0", "quorate@sha256:00", 3, true),
+        ("0.5.0", "quorate:0.5.0", 0, false),
+        ("0.5.0", "quorate:0.6.0", 3, false),
+        ("0.6.0", "quorate:nightly", 3, false),
+    ] {
+        let running = json!({
+            "metadata": {"name": "x-etcd", "labels": {"app.kubernetes.io/version": chart}},
+            "spec": {"template": {"spec": {"containers": [{"name": "etcd", "image": image}]}}},
+            "status": {"replicas": pods},
+        });
+        let checked = helm::call("quorate.checkWindow", &json!({"image": {"tag": ""}}), &running);
+        let output = checked["output"].as_str().expect("a text");
+        let refusal = "x-etcd runs Quorate 0.5.0; upgrade through the chart and image of 0.6";
+        let is_as_expected = if is_refused { output.contains(refusal) } else { output.is_empty() };
+        assert!(is_as_expected, "chart {chart}, {image}, {pods} pods: {output:?}");
+    }
 }
 
 /// The pods of Bitnami's jobs have the release's name and instance labels, and outlive a takeover.

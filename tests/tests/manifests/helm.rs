@@ -83,8 +83,9 @@ pub fn call(name: &str, values: &Value, running: &Value) -> Value {
     let write =
         |path: &str, text: &str| fs::write(chart.path().join(path), text).expect("it is writable");
     fs::create_dir(chart.path().join("templates")).expect("a directory");
-    let path = "templates/_defaults.tpl";
-    write(path, &fs::read_to_string(format!("{CHART}/{path}")).expect("it exists"));
+    for path in ["templates/_defaults.tpl", "templates/_checks.tpl"] {
+        write(path, &fs::read_to_string(format!("{CHART}/{path}")).expect("it exists"));
+    }
     write(
         "Chart.yaml",
         &json!({"apiVersion": "v2", "name": "check", "version": "1.0.0"}).to_string(),

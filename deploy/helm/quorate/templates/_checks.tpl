@@ -3,7 +3,9 @@
 {{- define "quorate.check" -}}
 {{- $problems := list
   (include "quorate.checkPod" .) (include "quorate.checkAuth" .) (include "quorate.checkTls" .)
-  (include "quorate.checkBackups" .) (include "quorate.checkRelease" .) | join "\n" | splitList "\n" | compact -}}
+  (include "quorate.checkBackups" .) (include "quorate.checkRelease" .)
+  (include "quorate.checkWindow" (list . (lookup "apps/v1" "StatefulSet" (include "quorate.namespace" .) (include "quorate.fullname" .))))
+  | join "\n" | splitList "\n" | compact -}}
 {{- with $problems }}{{ join "\n" . | print "\n" | fail }}{{ end -}}
 {{- end -}}
 
@@ -116,6 +118,26 @@ backupStore.url: no backups are scheduled; set disasterRecovery.enabled
 {{- end }}
 {{- if and .Values.backupStore.identityFilename (not .Values.backupStore.existingSecret) }}
 backupStore.identityFilename: it names a key of backupStore.existingSecret; set that too
+{{- end }}
+{{- end -}}
+
+{{/*
+Takes (list $ STATEFULSET), which may be empty. Members reject a peer that is older than the previous release. The running
+release is the image's tag, or the chart's if the tag is no version. Stopped members may skip releases.
+*/}}
+{{- define "quorate.checkWindow" -}}
+{{- $outdated := "^0\\.[1-5]\\.0$" }}
+{{- $tag := (first .).Values.image.tag | default "" | toString }}
+{{- if regexMatch $outdated $tag }}
+image.tag: this chart cannot run Quorate {{ $tag }}; remove this value, or name 0.6 or later
+{{- end }}
+{{- $running := last . }}
+{{- $version := dig "metadata" "labels" "app.kubernetes.io/version" "" $running }}
+{{- range dig "spec" "template" "spec" "containers" list $running }}
+{{- if eq .name "etcd" }}{{ $version = regexFind ":[0-9]+\\.[0-9]+\\.[0-9]+(@|$)" .image | trimAll ":@" | default $version }}{{ end }}
+{{- end }}
+{{- if and (regexMatch $outdated $version) (dig "status" "replicas" 0 $running) }}
+StatefulSet {{ $running.metadata.name }} runs Quorate {{ $version }}; upgrade through the chart and image of 0.6 first, as docs/guide/upgrade.md describes
 {{- end }}
 {{- end -}}
 
