@@ -241,8 +241,8 @@ enum ChangesFileError {
 
 /// Changes come in a file because they may hold passwords, which must not be in a command line.
 fn read_changes(path: &str) -> Result<Value, ChangesFileError> {
-    let text = bounded::read_text(path, super::request::BODY_BYTES_MAX as u64)?;
-    Ok(serde_json::from_str(text.trim_start_matches('\u{feff}'))?)
+    let text = bounded::text::read(path.as_ref(), super::request::BODY_BYTES_MAX as u64)?;
+    Ok(serde_json::from_str(&text)?)
 }
 
 fn request(verb: AdminCommand) -> (Method, String, Option<Value>) {
