@@ -89,10 +89,9 @@ impl Error {
             || matches!(self, Self::Failed { stderr, .. } if texts.iter().any(|text| stderr.contains(text)))
     }
 
-    /// True when a relation tool was used on a relation that the controller has dropped, as after
-    /// `juju remove-saas --force`, and that `relation-ids` still lists. Juju 3 reports that as
-    /// "permission denied", which it also tells a non-leader that reads its application's databag.
-    /// Once the same endpoints are related again, it reports "settings not found" until the unit has joined.
+    /// True when a relation tool was used on a relation that was removed by force. Juju reports "permission denied", which
+    /// it also tells a non-leader that reads its application's databag; Juju 4 reports "relation not found" for the other
+    /// side's databags. Once the same endpoints are related again, it reports "settings not found" until the unit has joined.
     pub fn is_relation_gone(&self) -> bool {
         let texts = ["permission denied", "relation not found", "settings not found"];
         matches!(self, Self::Failed { tool, stderr, .. }

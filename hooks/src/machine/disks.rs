@@ -33,14 +33,12 @@ impl DataDir {
             mark => mark,
         };
         let member = path.join(MEMBER);
-        let identity = files::read(&member.join("identity"))?.unwrap_or_default();
-        let cluster = identity.lines().find_map(|line| line.strip_prefix("cluster "));
         Ok(Self {
             has_mark: mark.is_some(),
             owner: mark.and_then(|text| serde_json::from_str(&text).ok()),
             has_contents: has_contents(&path).map_err(FileError::of("read", &path))?,
             has_member: member.is_dir(),
-            cluster_id: cluster.map(str::to_owned),
+            cluster_id: cluster_of(&member)?,
             path,
         })
     }
@@ -72,21 +70,37 @@ impl DataDir {
     }
 }
 
-/// The newest archived directory, either next to the data directory or next to the member directory inside it.
-pub fn newest_archive(data_dir: &Path) -> Option<PathBuf> {
-    let newest = newest_beside(data_dir).max(newest_beside(&data_dir.join(MEMBER)));
+/// The newest archived directory, either next to the data directory or next to the member directory inside it. An archive of
+/// cluster `cluster_id` does not count: that cluster has all of its writes.
+pub fn newest_archive(data_dir: &Path, cluster_id: Option<&str>) -> Option<PathBuf> {
+    let is_redundant = |archive: &Path| {
+        let is_of_cluster = |member: PathBuf| {
+            cluster_of(&member).is_ok_and(|found| found.is_some() && found.as_deref() == cluster_id)
+        };
+        is_of_cluster(archive.to_owned()) || is_of_cluster(archive.join(MEMBER))
+    };
+    let archives =
+        [archives_of(data_dir), archives_of(&data_dir.join(MEMBER))].into_iter().flatten();
+    let newest = archives.filter(|(_, archive)| !is_redundant(archive)).max();
     newest.map(|(_, archive)| archive)
 }
 
-/// The newest archive of `path`, with its Unix timestamp.
-fn newest_beside(path: &Path) -> Option<(u64, PathBuf)> {
-    let prefix = format!("{}{ARCHIVE_INFIX}", path.file_name()?.to_str()?);
+/// The archives of `path`, with their Unix timestamps.
+fn archives_of(path: &Path) -> Vec<(u64, PathBuf)> {
+    let (Some(parent), Some(name)) = (path.parent(), path.file_name()) else { return Vec::new() };
+    let prefix = format!("{}{ARCHIVE_INFIX}", name.display());
     let archive = |entry: fs::DirEntry| {
         let name = entry.file_name().into_string().ok()?;
         let time_s = name.strip_prefix(&prefix)?.split('-').next()?.parse().ok()?;
         Some((time_s, entry.path()))
     };
-    fs::read_dir(path.parent()?).ok()?.flatten().filter_map(archive).max()
+    fs::read_dir(parent).into_iter().flatten().flatten().filter_map(archive).collect()
+}
+
+/// The cluster ID in the identity file of a member directory.
+fn cluster_of(member: &Path) -> Result<Option<String>, FileError> {
+    let identity = files::read(&member.join("identity"))?.unwrap_or_default();
+    Ok(identity.lines().find_map(|line| line.strip_prefix("cluster ")).map(str::to_owned))
 }
 
 fn has_contents(path: &Path) -> io::Result<bool> {
@@ -226,9 +240,9 @@ mod tests {
         assert_eq!(archive, dir.path().join("etcd-0.old-7"));
         found.move_to_archive(&archive).unwrap();
         assert_eq!(DataDir::read(path.clone()).unwrap(), empty);
-        assert_eq!(newest_archive(&path).as_ref(), Some(&archive));
+        assert_eq!(newest_archive(&path, None).as_ref(), Some(&archive));
         fs::create_dir_all(path.join("member.old-10-00bb")).unwrap();
-        assert_eq!(newest_archive(&path), Some(path.join("member.old-10-00bb")));
+        assert_eq!(newest_archive(&path, None), Some(path.join("member.old-10-00bb")));
         assert_eq!(DataDir::read(archive.clone()).unwrap(), DataDir { path: archive, ..found });
     }
 

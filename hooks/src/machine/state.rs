@@ -63,7 +63,7 @@ mod tests {
         let names = SubjectNames { common_name: "etcd".into(), sans: vec![] };
         let key = RedactedString("s3cret".into());
         let (text, kind) = ("csr".into(), KeyKind::Ecdsa);
-        let request = Request { issuer: Issuer::Own, names, key, text, kind };
+        let request = Request { issuer: Issuer::Own, names, key, text, kind, replaces: None };
         let credential = Credential { request: Some(request), ..Credential::default() };
         let store = CredentialStore {
             credentials: [(MEMBER.to_owned(), credential)].into(),

@@ -12,7 +12,7 @@ impl Unit {
     /// shortened is logged in full.
     pub(crate) fn set_status(&self, status: Status, text: impl fmt::Display) -> juju::Result<()> {
         let text = text.to_string();
-        let message = StatusWidth::of_unit(&self.environment.unit, status).fit(&text);
+        let message = StatusWidth::of_unit(&self.environment.unit).fit(&text);
         if message != text {
             self.log(Level::Info, &format!("full status: {text}"));
         }

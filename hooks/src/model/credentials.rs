@@ -43,6 +43,9 @@ pub struct Request {
     /// The key's algorithm.
     #[serde(default)]
     pub kind: KeyKind,
+    /// For a renewal by a provider, the fingerprint of that provider's certificate which was in use when the CSR was made.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub replaces: Option<String>,
 }
 
 /// A certificate in use.
@@ -108,6 +111,19 @@ pub struct CredentialStore {
     /// The certificates and CAs of the client port, from relation `client-certificates`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub client_port: Option<Box<CredentialStore>>,
+}
+
+impl Request {
+    /// True if `active` is the response to this request. A reactive provider ignores the CSR and generates a key, so its
+    /// response is known only by being another certificate than before.
+    pub fn is_answered_by(&self, active: &ActiveCertificate) -> bool {
+        if active.key == self.key {
+            return true;
+        }
+        let is_of_provider = self.issuer == Issuer::Provider && active.issuer == Issuer::Provider;
+        let is_replaced = self.replaces == Some(fingerprint(&active.certificate));
+        is_of_provider && active.names == self.names && !is_replaced
+    }
 }
 
 impl ActiveCertificate {

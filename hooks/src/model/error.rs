@@ -73,7 +73,7 @@ pub enum CommandError {
         source: std::io::Error,
     },
     /// The program timed out and was killed.
-    #[error("{program} did not exit within {} s and was killed", time_max.as_secs())]
+    #[error("{program} timed out after {} s and was killed", time_max.as_secs())]
     TimedOut {
         /// The program.
         program: String,

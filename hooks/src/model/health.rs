@@ -75,10 +75,10 @@ impl fmt::Display for Reason {
                 removed.join(", ")
             ),
             Self::NoQuorum(silent) if silent.is_empty() => {
-                f.write_str("no quorum: wait for an election, or check machines and network")
+                f.write_str("no quorum: if this lasts, check machines and network")
             }
             Self::NoQuorum(silent) => {
-                write!(f, "no quorum, {}: check machines and network", unreachable_text(silent))
+                write!(f, "no quorum, {}: if this lasts, check machines and network", unreachable_text(silent))
             }
             Self::WritesStalled => {
                 f.write_str("writes do not commit: check the units' disks and network")
@@ -101,7 +101,7 @@ impl fmt::Display for Reason {
             }
             Self::NotRejoined(units) => write!(
                 f,
-                "waiting for {} to rejoin: start or remove units that are down",
+                "waiting for {} to rejoin: if this lasts, start or remove units that are down",
                 units.join(", ")
             ),
             Self::Removed(units) if units.len() == 1 => {
@@ -120,11 +120,11 @@ fn unreachable_text(units: &[String]) -> String {
 
 fn remedy(impairment: Impairment) -> &'static str {
     match impairment {
-        Impairment::LogStalled | Impairment::DatabaseStalled => "repair it, or replace the unit",
-        Impairment::DiskFull => "free or add disk space",
-        Impairment::Lagging => "check its disk and network",
-        Impairment::Shedding => "wait for it to recover",
-        Impairment::Unknown => SEE_LOG,
+        Impairment::LogStalled | Impairment::DatabaseStalled => "repair or replace it",
+        Impairment::DiskFull => "free or add space",
+        Impairment::Lagging => "if this lasts, check its disk and network",
+        Impairment::Shedding => "wait for recovery",
+        Impairment::Unknown => "see its journal",
     }
 }
 

@@ -109,7 +109,7 @@ pub struct Outcome {
     pub waiting: Option<String>,
     /// Advice for the operator on a healthy unit.
     pub hint: Option<String>,
-    /// The newest directory of archived data on this unit.
+    /// The newest archive on this unit that may hold writes which its cluster lacks.
     pub archive: Option<PathBuf>,
     /// Name of the change that failed here, if one did; see [`super::trial`].
     pub failed_change: Option<String>,

@@ -29,6 +29,8 @@ pub struct Security {
     pub progress: Option<String>,
     /// True while a CA of the client port is in its grace period, as a new or as a retiring CA.
     pub is_rotating_ca: bool,
+    /// True if action `package-client-credentials` has run on this unit.
+    pub has_packaged_credentials: bool,
     /// True if the credentials that were last packaged on this unit are no longer trusted.
     pub is_packaged_ca_retired: bool,
     /// The URL scheme published to clients and proxies.
@@ -47,6 +49,7 @@ impl Default for Security {
             problem: None,
             progress: None,
             is_rotating_ca: false,
+            has_packaged_credentials: false,
             is_packaged_ca_retired: false,
             scheme: Phase::Plain.scheme(),
         }

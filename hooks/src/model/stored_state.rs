@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::options::Options;
 use super::restore::RestoreAttempt;
+use super::status::ObservedFault;
 
 /// The contents of the state file.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -52,6 +53,8 @@ pub struct StoredState {
     /// When each member was first seen without a unit, in Unix seconds, by member name. Without `goal-state`, this is
     /// the record of the departed hooks.
     pub gone_since_s: BTreeMap<String, u64>,
+    /// The fault in the unit's status, if its remedy applies only once it has lasted.
+    pub observed_fault: Option<ObservedFault>,
     /// Scheduled backups.
     pub backups: BackupState,
     /// A restore that this unit began, until a hook has seen whether Juju committed it.

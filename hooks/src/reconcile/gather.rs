@@ -7,6 +7,7 @@ use juju::{Bag, Environment, Hook, RelationEvent, RelationId, UnitName};
 
 use crate::features;
 use crate::machine::host::random_bytes;
+use crate::machine::relations::live_relations;
 use crate::machine::unit::Unit;
 use crate::model::data::{Capacity, DataDir};
 use crate::model::databag::CLUSTER;
@@ -87,7 +88,7 @@ fn token() -> Result<String, FileError> {
 /// Reads the peer relation with its current units, and Juju's `goal-state`.
 fn peer_and_goal(unit: &Unit) -> Result<(Option<PeerRelation>, Option<Goal>), Error> {
     let tools = &unit.tools;
-    let relation = tools.relation_ids(CLUSTER)?.into_iter().next();
+    let relation = live_relations(unit, CLUSTER)?.into_iter().next();
     let listed = relation.as_ref().map(|id| tools.relation_list(id)).transpose()?;
     // Read the goal after the unit list: a unit added in between is then only in the goal. In the opposite order it
     // would be mistaken for a removed unit.

@@ -5,6 +5,7 @@
 //! A hook never waits for another unit. Juju shows its writes to the others only when it ends, and they may need those
 //! writes. It publishes what it knows, sets a [`deadline`] and returns.
 
+pub(crate) mod application_status;
 pub(crate) mod deadline;
 mod gather;
 pub(crate) mod peer_hooks;
@@ -199,10 +200,13 @@ fn round(unit: &Unit, secrets: &mut TlsSecrets, grants: &mut GrantLog) -> Result
         outcome.problem = outcome.problem.take().or(endpoints::open_port(unit, port)?);
     }
     let shown = report::unit_status(&facts, &plan.member_plan, &outcome);
+    let (shown, advice_due_s) = report::with_timely_advice(shown, &mut stored, facts.now_s);
+    unit.save(&stored)?;
     publish(unit, &facts, &plan, &outcome, &tls, &shown)?;
     let has_tls_advanced = is_settled && tls.is_changed;
     let can_continue = outcome.settings.is_some() && (has_tls_advanced || auth.is_changed);
     let mut deadline = next_deadline(&facts, &outcome, &tls, shown.0);
+    deadline.due_s = deadline.due_s.into_iter().chain(advice_due_s).min();
     // Only requests in quick succession can show that the restart lock lacks a quorum for long enough.
     if outcome.pending.is_some() && stored.restart_wait.no_quorum.is_some() {
         deadline.due_s = Some(facts.now_s);

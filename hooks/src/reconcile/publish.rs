@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use juju::{Level, ReportedStatus, Scope, UnitName};
 
+use super::application_status::{OtherUnit, application_status};
 use super::peer_hooks;
-use super::report::{self, OtherUnit};
 use crate::features::access::endpoints;
 use crate::features::member::decide::formed;
 use crate::features::member::defaults;
@@ -52,9 +52,15 @@ fn publish_once(
     let (tools, agent) = (&unit.tools, outcome.agent.as_ref());
     // Check again: the hook may have run for minutes, and a leader-only write after losing leadership would fail it.
     let is_juju_leader = facts.is_juju_leader && tools.is_leader()?;
+    let others = if is_juju_leader { unit_statuses(unit, facts) } else { None };
     if let Some(peer) = &facts.peer {
         if is_juju_leader {
-            publish_app(unit, facts, plan, peer, agent, &tls.app_entries)?;
+            let mut entries = tls.app_entries.clone();
+            if let Some(others) = &others {
+                let failed = others.iter().filter(|(_, other)| other.has_failed_hook());
+                entries.extend([peer_hooks::failed_hooks(peer, failed.map(|(unit, _)| unit))]);
+            }
+            publish_app(unit, facts, plan, peer, agent, entries)?;
         }
         let settings = outcome.settings.as_ref();
         let mut entries =
@@ -73,7 +79,7 @@ fn publish_once(
             entries.extend(refresh::entries(&peer.own, progress));
         }
         entries.insert(trial::FAILED, outcome.failed_change.clone().unwrap_or_default());
-        entries.extend(peer_hooks::entries(agent, shown.0));
+        entries.extend(peer_hooks::entries(&facts.unit, peer, agent, shown));
         write_entries(unit, &peer.id, Scope::Unit, &peer.own, &entries)?;
     }
 
@@ -82,8 +88,9 @@ fn publish_once(
         tools.application_version_set(&version)?;
     }
     unit.set_status(shown.0, &shown.1)?;
-    if is_juju_leader {
-        publish_application_status(unit, facts, shown)?;
+    if let Some(others) = &others {
+        let (status, message) = application_status((&facts.unit, shown), others);
+        unit.tolerate(tools.status_set(Scope::App, status, &message));
     }
     Ok(())
 }
@@ -96,7 +103,7 @@ fn publish_app(
     plan: &Plan,
     peer: &PeerRelation,
     agent: Option<&AgentStatus>,
-    certificates: &Entries,
+    further: Entries,
 ) -> Result<(), Error> {
     let mut entries = match peer.cluster_id() {
         Some(known) => {
@@ -119,7 +126,7 @@ fn publish_app(
     }
     let quota = defaults::entry(facts, &plan.location, plan.bootstrap_plan.is_some());
     entries.extend(quota.map(|quota| (defaults::KEY, quota)));
-    entries.extend(certificates.clone());
+    entries.extend(further);
     write_entries(unit, &peer.id, Scope::App, &peer.app, &entries)
 }
 
@@ -131,22 +138,16 @@ fn followed(plan: &Plan, peer: &PeerRelation, bag: &BTreeMap<String, String>) ->
     Restore::missing_in(peer, bag)
 }
 
-fn publish_application_status(
-    unit: &Unit,
-    facts: &Facts,
-    shown: &StatusMessage,
-) -> Result<(), Error> {
-    // Leadership may be lost between two calls. The next leader then sets the status.
-    let Some(statuses) = unit.tolerate(unit.tools.unit_statuses()) else { return Ok(()) };
+/// The statuses of the other units that stay. `None` if this unit has lost leadership; the next leader then sets the
+/// application's status.
+fn unit_statuses(unit: &Unit, facts: &Facts) -> Option<BTreeMap<UnitName, OtherUnit>> {
+    let statuses = unit.tolerate(unit.tools.unit_statuses())?;
     let ended = |unit: &UnitName| databag::reported_status(facts.peer.as_ref()?.units.get(unit)?);
     let other = |(unit, reported): (UnitName, ReportedStatus)| {
         let ended = ended(&unit);
         (unit, OtherUnit { status: reported.status, message: reported.message, ended })
     };
     // The leader gets no hook when a unit that it saw leaving is finally gone.
-    let staying = statuses.into_iter().filter(|(unit, _)| facts.stays(unit));
-    let others = staying.map(other).collect();
-    let (status, message) = report::application_status((&facts.unit, shown), &others);
-    unit.tolerate(unit.tools.status_set(Scope::App, status, &message));
-    Ok(())
+    let staying = statuses.into_iter().filter(|(unit, _)| *unit != facts.unit && facts.stays(unit));
+    Some(staying.map(other).collect())
 }

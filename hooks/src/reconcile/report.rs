@@ -9,17 +9,13 @@ use juju::{Status, UnitName};
 use crate::features::member::defaults;
 use crate::model::agent::{AgentStatus, Member, State, unit_text};
 use crate::model::data::Storage;
-use crate::model::databag::status_of;
 use crate::model::facts::{Facts, ServiceState};
 use crate::model::health::{Reason, UnitView, is_quorum_lost, judge, reaches_no_quorum, voters};
 use crate::model::plan::{MemberPlan, Outcome, StatusMessage};
 use crate::model::status::{
-    MemberText, StatusWidth, TlsText, UnitText, in_juju_terms, with_unit_prefix,
+    MemberText, ObservedFault, StatusWidth, TlsText, UnitText, cause_in, split_remedy,
 };
-use crate::model::stored_state::Leaving;
-
-/// The status that Juju sets when a hook has failed.
-const ERROR: &str = "error";
+use crate::model::stored_state::{Leaving, StoredState};
 
 /// The unit's status, which `Unit::set_status` may still shorten. An outage comes first in the message, whatever else
 /// needs attention.
@@ -36,12 +32,26 @@ pub fn unit_status(facts: &Facts, member_plan: &MemberPlan, outcome: &Outcome) -
     if status != Status::Blocked || outage == line {
         return (status, line);
     }
-    let width = StatusWidth::of_unit(&facts.unit, status);
+    let width = StatusWidth::of_unit(&facts.unit);
     if outage_status == Status::Blocked {
         // The outage needs the operator too, and more urgently.
         return (status, width.both(&outage, &line).unwrap_or(outage));
     }
     (status, width.join(&outage, &line))
+}
+
+/// Withholds the remedy for a fault that may pass by itself, and records in `stored` since when that fault is seen. Also
+/// returns the Unix time at which the remedy is due.
+pub(super) fn with_timely_advice(
+    (status, message): StatusMessage,
+    stored: &mut StoredState,
+    now_s: u64,
+) -> (StatusMessage, Option<u64>) {
+    stored.observed_fault = ObservedFault::find(&message, stored.observed_fault.as_ref(), now_s);
+    match &stored.observed_fault {
+        Some(fault) => ((status, fault.shown(&message, now_s)), fault.advice_due_s(now_s)),
+        None => ((status, message), None),
+    }
 }
 
 fn is_down(agent: &AgentStatus) -> bool {
@@ -111,17 +121,21 @@ fn most_urgent_note(
 ) -> Option<StatusMessage> {
     let security = &facts.security;
     let advice = |line: Option<String>| line.map(|line| (Status::Active, line));
+    let rotating_ca =
+        TlsText::RotatingCa { has_packaged_credentials: security.has_packaged_credentials };
+    // The units finish a refresh by themselves, or say why they cannot.
+    let mixed_versions = agent.version_notice.as_ref().map(|line| cause_in(split_remedy(line).0));
     let notes = [
         blocked_removal(facts, agent).map(|line| (Status::Blocked, line)),
         advice(defaults::space_warning(facts, agent)),
-        advice(security.is_rotating_ca.then(|| TlsText::RotatingCa.to_string())),
+        advice(security.is_rotating_ca.then(|| rotating_ca.to_string())),
         outcome.waiting.clone().map(|line| (Status::Waiting, line)),
         outcome.auth.clone(),
         outcome.backups.clone(),
         advice(voters_without_unit(facts, agent)),
         advice(outcome.hint.clone()),
         advice(unused_storage(facts, member_plan)),
-        advice(agent.version_notice.as_ref().map(|line| in_juju_terms(line, "finish the refresh"))),
+        advice(mixed_versions),
         advice(security.is_packaged_ca_retired.then(|| TlsText::PackagedCaRetired.to_string())),
         advice(
             outcome.archive.as_ref().map(|archive| UnitText::ArchivedData { archive }.to_string()),
@@ -139,7 +153,7 @@ fn with_note(
     note: Option<StatusMessage>,
 ) -> StatusMessage {
     let Some((status, note)) = note else { return (Status::Active, health) };
-    let width = StatusWidth::of_unit(&facts.unit, status);
+    let width = StatusWidth::of_unit(&facts.unit);
     let is_degraded = judge(agent, Some(&UnitView::of(facts, agent))).0 != Verdict::Healthy;
     if status == Status::Active && is_degraded {
         return (status, width.both(&health, &note).unwrap_or(health));
@@ -170,11 +184,12 @@ fn blocked_removal(facts: &Facts, agent: &AgentStatus) -> Option<String> {
 }
 
 /// Voters that were added by hand. They count toward the quorum, but the charm neither restarts nor removes them.
+/// A unit's member that has just joined can vote before it has published its name.
 fn voters_without_unit(facts: &Facts, agent: &AgentStatus) -> Option<String> {
     let has_unit = |name: &str| {
         UnitName::from_member_name(name).is_some_and(|unit| unit.app() == facts.unit.app())
     };
-    let others = voters(agent).filter(|voter| !has_unit(&voter.name));
+    let others = voters(agent).filter(|voter| !voter.name.is_empty() && !has_unit(&voter.name));
     let names: Vec<_> = others.map(|voter| unit_text(&voter.name, &voter.id)).collect();
     (!names.is_empty()).then(|| UnitText::VotersWithoutUnit(&names).to_string())
 }
@@ -249,7 +264,7 @@ fn member_status(facts: &Facts, agent: &AgentStatus) -> StatusMessage {
     };
     let status = status_for(facts, verdict, reason);
     let line = UnitText::Unhealthy { verdict, voters, reason: &reason.to_string() }.to_string();
-    let width = StatusWidth::of_unit(&facts.unit, status);
+    let width = StatusWidth::of_unit(&facts.unit);
     match &reasons[..] {
         // Stalled writes have a cause, which names the unit.
         [Reason::WritesStalled, cause, ..] => (status, width.join(&line, &cause.to_string())),
@@ -291,56 +306,12 @@ fn is_cluster_lost(facts: &Facts) -> bool {
     are_all_known && !peer.units.values().chain(dying).any(has_it)
 }
 
-/// What is known of another unit's status.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct OtherUnit {
-    /// The status name that Juju currently reports. During a hook it may be transient.
-    pub status: String,
-    /// The status message.
-    pub message: String,
-    /// The status in which the unit's last hook ended; `None` if not published.
-    pub ended: Option<Status>,
-}
-
-impl OtherUnit {
-    /// The effective status: for a unit in the middle of a hook, the better of the two. That unit publishes its final
-    /// status, which triggers another hook on the leader.
-    fn counted(&self) -> Option<Status> {
-        let now = status_of(&self.status)?;
-        if self.status == ERROR {
-            return Some(now);
-        }
-        Some(self.ended.filter(|ended| rank(*ended) < rank(now)).unwrap_or(now))
-    }
-}
-
-fn rank(status: Status) -> u8 {
+/// Orders statuses by how urgently they need the operator.
+pub(super) fn rank(status: Status) -> u8 {
     match status {
         Status::Active => 0,
         Status::Waiting => 1,
         Status::Maintenance => 2,
         Status::Blocked => 3,
-    }
-}
-
-/// The application's status: the worst unit status, prefixed with that unit's name. If all units are healthy, the
-/// leader's own status.
-pub fn application_status(
-    own: (&UnitName, &StatusMessage),
-    others: &BTreeMap<UnitName, OtherUnit>,
-) -> StatusMessage {
-    let (unit, shown) = own;
-    let mut worst = (shown.0, shown.1.clone(), unit);
-    for (other, told) in others.iter().filter(|(other, _)| *other != unit) {
-        let Some(status) = told.counted() else { continue };
-        if rank(status) > rank(worst.0) {
-            worst = (status, told.message.clone(), other);
-        }
-    }
-    match worst {
-        (Status::Active, message, unit) => {
-            (Status::Active, StatusWidth::of_unit(unit, Status::Active).fit(&message))
-        }
-        (status, message, unit) => (status, with_unit_prefix(unit, &message)),
     }
 }

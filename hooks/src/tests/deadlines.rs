@@ -91,7 +91,8 @@ fn member_of_a_dying_unit_is_watched_until_it_has_left() {
 fn a_leaving_unit_changes_its_bag_in_the_hook_in_which_it_leaves() {
     let mut facts = member(1, &[0]);
     facts.departing = Some(facts.unit.clone());
-    let (status, _) = unit_status(&facts, &decide(&facts).member_plan, &Outcome::default());
-    assert_eq!(status, Status::Maintenance);
-    assert_eq!(peer_hooks::entries(None, status)["status"], "maintenance");
+    let shown = unit_status(&facts, &decide(&facts).member_plan, &Outcome::default());
+    assert_eq!(shown.0, Status::Maintenance);
+    let entries = peer_hooks::entries(&facts.unit, facts.peer.as_ref().unwrap(), None, &shown);
+    assert_eq!(entries["status"], "maintenance");
 }

@@ -31,7 +31,8 @@ fn unreachable_member_means_degraded_and_quorum_loss_means_down() {
     assert_eq!(told(&view), (Verdict::Degraded, line.to_owned()));
     view.members[1].is_alive = Some(false);
     view.is_ready = false;
-    let line = "no quorum, etcd/1, etcd/2 are unreachable: check machines and network";
+    let line =
+        "no quorum, etcd/1, etcd/2 are unreachable: if this lasts, check machines and network";
     assert_eq!(told(&view), (Verdict::Down, line.to_owned()));
 }
 
@@ -95,7 +96,7 @@ fn shown(view: AgentStatus) -> (Status, String) {
 fn impaired_unit_is_blocked_and_the_others_name_it() {
     let line = |unit| {
         format!(
-            "Degraded with 3 known peers: etcd/{unit} cannot write, because its disk is full: free or add disk space"
+            "Degraded with 3 known peers: etcd/{unit} cannot write, because its disk is full: free or add space"
         )
     };
     assert_eq!(shown(with_impaired(0, Impairment::DiskFull)), (Status::Blocked, line(0)));

@@ -6,13 +6,17 @@ use super::fixture::{CLUSTER, agent, member, set_app, set_bag, unit};
 use crate::model::agent::{Alarm, State};
 use crate::model::facts::{Facts, ServiceState};
 use crate::model::plan::{Outcome, StatusMessage};
+use crate::model::status::with_advice;
 use crate::model::stored_state::Leaving;
+use crate::reconcile::application_status::{OtherUnit, application_status};
 use crate::reconcile::decide;
-use crate::reconcile::report::{OtherUnit, application_status, unit_status};
+use crate::reconcile::report::unit_status;
 
+/// The status once its fault has lasted.
 fn shown(facts: &Facts) -> StatusMessage {
     let outcome = Outcome { agent: facts.agent.clone(), ..Outcome::default() };
-    unit_status(facts, &decide(facts).member_plan, &outcome)
+    let (status, message) = unit_status(facts, &decide(facts).member_plan, &outcome);
+    (status, with_advice(&message))
 }
 
 #[test]
@@ -25,7 +29,8 @@ fn an_active_unit_counts_the_members_it_knows() {
 #[test]
 fn half_upgraded_cluster_is_active_and_says_so() {
     let mut facts = member(0, &[1]);
-    facts.agent.as_mut().unwrap().version_notice = Some("versions differ".to_owned());
+    facts.agent.as_mut().unwrap().version_notice =
+        Some("versions differ: finish the upgrade".to_owned());
     let expected = "Healthy with 2 known peers; versions differ";
     assert_eq!(shown(&facts), (Status::Active, expected.to_owned()));
 }
@@ -160,7 +165,7 @@ fn cluster_problem_and_remedy_fit_into_juju_status() {
     check(
         &facts,
         Status::Active,
-        &["Degraded with 5 known peers: etcd/3, etcd/14 are unreachable", "if this lasts"],
+        &["Degraded with 5 known peers: etcd/3, etcd/14 are unreachable", "check machines"],
     );
     let agent = facts.agent.as_mut().unwrap();
     agent.members[2].is_alive = Some(false);
@@ -182,11 +187,13 @@ fn application_status_is_that_of_its_worst_unit() {
     };
     assert_eq!(with("active", None), well);
     assert_eq!(with("unknown", None), well);
-    assert_eq!(with("waiting", None), (Status::Waiting, "etcd/1: why".to_owned()));
+    assert_eq!(with("waiting", None), (Status::Waiting, "waiting for etcd/1".to_owned()));
     assert_eq!(with("error", None), (Status::Blocked, "etcd/1: why".to_owned()));
     assert_eq!(with("maintenance", Some(Status::Active)), well, "in the middle of a hook");
     assert_eq!(with("active", Some(Status::Blocked)), well, "the hook that says so is on its way");
     assert_eq!(with("blocked", Some(Status::Blocked)).0, Status::Blocked);
+    let during_a_restart = with("maintenance", Some(Status::Blocked));
+    assert_eq!(during_a_restart, (Status::Blocked, "blocked by etcd/1: see its status".to_owned()));
     assert_eq!(with("error", Some(Status::Active)).0, Status::Blocked);
 }
 

@@ -1,5 +1,7 @@
 //! Commits the writes of a hook that has succeeded. Juju buffers them until the hook exits with 0.
 
+use std::collections::BTreeSet;
+
 use crate::context::{Context, SecretChange};
 use crate::state::{Bag, State, app_of, overlay};
 use crate::storage::{self, Directive};
@@ -7,6 +9,7 @@ use crate::tools::secret;
 
 /// Commits a hook's writes, or returns why the commit was rejected.
 pub(crate) fn flush(state: &mut State, mut context: Context) -> Result<(), String> {
+    resend_read_databags(&mut context);
     let mut secrets = std::mem::take(&mut context.pending.secrets);
     for change in &mut secrets {
         if let SecretChange::Grant(_, relation, _) = change {
@@ -28,6 +31,7 @@ pub(crate) fn flush(state: &mut State, mut context: Context) -> Result<(), Strin
         }
     }
     secrets.iter().try_for_each(|change| check_secret(state, &context, change))?;
+    check_relations(state, &context)?;
     let Context { unit, pending, .. } = context;
     if pending.relations.keys().any(|(_, entity)| entity == app_of(&unit)) {
         check_leader(state, &unit)?;
@@ -55,6 +59,25 @@ pub(crate) fn flush(state: &mut State, mut context: Context) -> Result<(), Strin
         unit.ports.extend(pending.opened);
         unit.ports.retain(|port| !pending.closed.contains(port));
         overlay(&mut unit.state, &pending.state);
+    }
+    Ok(())
+}
+
+/// The agent commits the whole of each unit databag of its own that the hook has read, changed or not.
+fn resend_read_databags(context: &mut Context) {
+    let Context { unit, cache, pending, .. } = context;
+    for (key, read) in cache.iter().filter(|((_, entity), _)| entity == unit) {
+        let writes = pending.relations.entry(key.clone()).or_default();
+        *writes = read.clone().into_iter().chain(std::mem::take(writes)).collect();
+    }
+}
+
+fn check_relations(state: &State, context: &Context) -> Result<(), String> {
+    let named: BTreeSet<u32> = context.pending.relations.keys().map(|(id, _)| *id).collect();
+    let found: Option<BTreeSet<u32>> = named.iter().map(|id| state.resolve_relation(*id)).collect();
+    let Some(found) = found else { return Err(state.juju.gone_relation_error().into()) };
+    if state.juju.counts_committed_relations() && found.len() != named.len() {
+        return Err(format!("expected {} relations but found {}", named.len(), found.len()));
     }
     Ok(())
 }

@@ -54,7 +54,7 @@ pub use journal::{End, Entry, Fault, FaultKind};
 pub use model::{MachineStatus, Model, Observer, Options, Outcome, Setting};
 pub use simulation::{SimulatedHook, Simulation};
 pub use state::{Bag, Status};
-pub use status::{AppStatus, ModelStatus, UnitStatus};
+pub use status::{AppStatus, ModelStatus, UnitStatus, hook_prefix};
 pub use system::system_tool;
 pub use timers::EXEC_HOOK;
 pub use version::Version;

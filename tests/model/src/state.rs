@@ -161,7 +161,8 @@ pub(crate) struct Scope {
     pub apps: BTreeMap<String, u64>,
     /// The remote unit whose `-joined` hook just ran. Its `-changed` hook must run next.
     pub must_change: Option<String>,
-    /// Departed units that the agent discovered on restart, in Juju versions that send no notification.
+    /// Departed units that the agent discovered on restart, in Juju versions that send no notification, or when their
+    /// relation was removed by force.
     pub found_gone: BTreeSet<String>,
 }
 
@@ -357,14 +358,11 @@ impl State {
     }
 
     /// The relation whose databags the ID `id` leads to: its own, or after a removal by force, the next relation of the
-    /// same endpoints, if any.
+    /// same endpoints, if any. The agent names a relation to the controller by its endpoints, not by its number.
     pub(crate) fn resolve_relation(&self, id: u32) -> Option<u32> {
         let named = self.relations.get(&id)?;
         if !named.is_gone {
             return Some(id);
-        }
-        if !self.juju.aliases_stale_relations() {
-            return None;
         }
         let is_successor = |other: &Relation| {
             !other.is_gone && named.ends.iter().all(|end| other.ends.contains(end))

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
-use crate::state::{State, Status, app_of};
+use crate::state::{State, Status, Unit, app_of};
 
 /// The table of `juju status` cuts a longer message.
 const MESSAGE_CHARS_MAX: usize = 120;
@@ -117,7 +117,7 @@ impl ModelStatus {
                 unit.machine.map_or_else(String::new, |machine| machine.to_string()),
                 unit.address.clone(),
                 unit.ports.join(","),
-                in_table(&unit.status.message),
+                in_table(&(hook_prefix(&unit.running) + &unit.status.message)),
             ];
             units.push(row.to_vec());
         }
@@ -131,18 +131,35 @@ impl ModelStatus {
     }
 }
 
+impl Unit {
+    /// The status that `juju status` and `status-get` report: a failed hook hides the one that the charm set.
+    pub(crate) fn reported_status(&self) -> Status {
+        match &self.error {
+            Some(failure) => {
+                Status::new("error", &format!("hook failed: \"{}\"", failure.call.hook))
+            }
+            None => self.status.clone(),
+        }
+    }
+}
+
+/// What the table of `juju status` puts before a unit's message while `running`, a hook or `action:<name>`, runs. It counts
+/// towards the length of the message. Hooks that are named after an endpoint or a storage get none.
+pub fn hook_prefix(running: &str) -> String {
+    let is_silent = ["", "update-status"].contains(&running)
+        || running.contains("-relation-")
+        || running.contains("-storage-");
+    if is_silent { String::new() } else { format!("({}) ", running.trim_start_matches("action:")) }
+}
+
 fn unit(state: &State, name: &str) -> UnitStatus {
     let unit = &state.units[name];
     let machine = state
         .machines
         .get(&unit.machine)
         .filter(|_| state.apps.get(app_of(name)).is_some_and(|app| app.charm.is_some()));
-    let status = match &unit.error {
-        Some(failure) => Status::new("error", &format!("hook failed: \"{}\"", failure.call.hook)),
-        None => unit.status.clone(),
-    };
     UnitStatus {
-        status,
+        status: unit.reported_status(),
         workload: unit.status.clone(),
         is_leader: state.is_leader(name),
         is_dying: unit.life == crate::state::Lifecycle::Dying,

@@ -212,7 +212,8 @@ fn relation(state: &State, name: &str, id: u32, scope: &Scope) -> Vec<(&'static 
         return Vec::new();
     };
     if relation.is_gone && !relation.is_dying {
-        return Vec::new();
+        let departed = |unit: &String| ("departed", Kind::Departed(id, unit.clone()));
+        return scope.found_gone.iter().map(departed).collect();
     }
     if let Some(unit) = &scope.must_change {
         return vec![("changed", Kind::Changed(id, unit.clone()))];

@@ -163,21 +163,31 @@ impl Version {
         self.major >= 4
     }
 
-    /// What relation tools report for a relation that was removed by force (canonical/operator#2748).
+    /// What `relation-get` reports for the other side of a relation that was removed by force. For the unit's own side it
+    /// is always `permission denied`.
     pub(crate) fn gone_relation_error(self) -> &'static str {
         if self.major < 4 { "permission denied" } else { "relation not found" }
+    }
+
+    /// What `network-get` reports for the ID of a relation that was removed by force.
+    pub(crate) fn stale_id_error(self, id: u32) -> String {
+        if self.major < 4 { format!("relation {id} not found") } else { "permission denied".into() }
+    }
+
+    /// Whether `-departed` hooks usually run for a relation that was removed by force, although it is gone.
+    pub(crate) fn departs_gone_relations(self) -> bool {
+        self.major >= 4
+    }
+
+    /// Whether a commit fails when it names one relation by two IDs (domain/unitstate/state/commithook.go).
+    pub(crate) fn counts_committed_relations(self) -> bool {
+        self.major >= 4
     }
 
     /// Whether a refresh to a charm with a new endpoint is refused: the new charm's bindings are checked against the old
     /// charm.
     pub(crate) fn refuses_new_endpoints(self) -> bool {
         self.major >= 4
-    }
-
-    /// Whether the ID of a relation that was removed by force leads to the next relation of the same endpoints. The
-    /// agent names a relation to the controller by its endpoints, not by its number.
-    pub(crate) fn aliases_stale_relations(self) -> bool {
-        self.major < 4
     }
 
     /// Whether this version has leader election.

@@ -3,7 +3,8 @@
 use serde::{Deserialize, Deserializer};
 
 use super::Tools;
-use crate::error::Result;
+use crate::error::{Error, Result};
+use crate::names::RelationId;
 
 /// Addresses for one binding.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
@@ -58,11 +59,31 @@ impl Network {
 }
 
 impl Tools {
-    /// The addresses of an endpoint or extra binding: `network-get --format=json BINDING`.
-    pub fn network_get(&self, binding: &str) -> Result<Network> {
-        let network: Option<Network> =
-            self.call("network-get").arg("--format=json").name(binding)?.json()?;
-        Ok(network.unwrap_or_default())
+    /// The addresses of an endpoint or extra binding: `network-get --format=json BINDING [-r ID]`.
+    ///
+    /// In a relation hook, Juju takes `None` for that hook's relation, and the call fails if that relation was removed by
+    /// force. `relation` may belong to another endpoint.
+    pub fn network_get(&self, binding: &str, relation: Option<&RelationId>) -> Result<Network> {
+        let call = self.call("network-get").arg("--format=json").name(binding)?;
+        Ok(call.option("-r", relation).json::<Option<_>>()?.unwrap_or_default())
+    }
+
+    /// False for a stale ID, whose relation the controller has deleted: `network-get --format=json ENDPOINT -r ID`.
+    ///
+    /// Only this tool sends the relation's number to the controller. The relation tools send its endpoints, so they reach
+    /// the next relation of those endpoints.
+    pub fn relation_exists(&self, relation: &RelationId) -> Result<bool> {
+        let of_juju_3 = format!("relation {} not found", relation.number());
+        let texts = [of_juju_3.as_str(), "relation not found", "permission denied"];
+        match self.network_get(relation.endpoint(), Some(relation)) {
+            Ok(_) => Ok(true),
+            Err(Error::Failed { stderr, .. }) if texts.iter().any(|text| stderr.contains(text)) => {
+                Ok(false)
+            }
+            // Juju looks for the relation before it looks for addresses.
+            Err(error) if error.is_missing_address() => Ok(true),
+            Err(error) => Err(error),
+        }
     }
 
     /// A machine address, as a fallback when `network-get` returns none: `unit-get --format=json

@@ -20,7 +20,8 @@ pub enum Bag {
 pub type Changes = BTreeMap<String, Option<String>>;
 
 impl Tools {
-    /// Relations at an endpoint: `relation-ids ENDPOINT --format=json`.
+    /// Relations at an endpoint: `relation-ids ENDPOINT --format=json`. The list may have
+    /// [stale IDs](Self::relation_exists).
     pub fn relation_ids(&self, endpoint: &str) -> Result<Vec<RelationId>> {
         let call = self.call("relation-ids").name(endpoint)?.arg("--format=json");
         Ok(call.json::<Option<_>>()?.unwrap_or_default())

@@ -43,7 +43,10 @@ fn null_and_empty_output_parse_as_empty() {
         assert_eq!(reads("secret-ids", nothing, Tools::secret_ids), []);
         assert_eq!(reads("resource-get", "\n", |t| t.resource_get("x")), None);
         assert_eq!(reads("unit-get", nothing, |t| t.unit_get(AddressKind::Public)), None);
-        assert_eq!(reads("network-get", nothing, |t| t.network_get("x")).bind_address(), None);
+        assert_eq!(
+            reads("network-get", nothing, |t| t.network_get("x", None)).bind_address(),
+            None
+        );
     }
 }
 
@@ -87,11 +90,11 @@ fn a_network_has_bind_and_ingress_addresses() {
           {"mac-address":"0a:00","interface-name":"eth0","addresses":[
             {"hostname":"","value":"10.0.0.7","cidr":"10.0.0.0/24"}]}],
         "egress-subnets":["10.0.0.7/32"],"ingress-addresses":["203.0.113.9","10.0.0.7"]}"#;
-    let network = reads("network-get", json, |t| t.network_get("cluster"));
+    let network = reads("network-get", json, |t| t.network_get("cluster", None));
     assert_eq!(network.bind_address(), Some("10.0.0.7"));
     assert_eq!(network.ingress_address(), Some("203.0.113.9"));
     let empty = r#"{"bind-addresses":null,"ingress-addresses":null}"#;
-    let empty = reads("network-get", empty, |t| t.network_get("cluster"));
+    let empty = reads("network-get", empty, |t| t.network_get("cluster", None));
     assert_eq!((empty.bind_address(), empty.ingress_address()), (None, None));
 }
 

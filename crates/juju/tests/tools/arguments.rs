@@ -73,7 +73,13 @@ fn relations_are_named_by_their_whole_id() {
         t.relation_get(&cluster(), &Bag::App("etcd".to_owned())).map(drop)
     });
     sends("network-get", "{}", &["--format=json", "cluster"], |t| {
-        t.network_get("cluster").map(drop)
+        t.network_get("cluster", None).map(drop)
+    });
+    sends("network-get", "{}", &["--format=json", "db", "-r", "cluster:3"], |t| {
+        t.network_get("db", Some(&cluster())).map(drop)
+    });
+    sends("network-get", "{}", &["--format=json", "cluster", "-r", "cluster:3"], |t| {
+        t.relation_exists(&cluster()).map(drop)
     });
 
     sends("unit-get", "null", &["--format=json", "private-address"], |t| {

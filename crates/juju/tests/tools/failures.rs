@@ -31,6 +31,20 @@ fn a_command_the_agent_does_not_know_is_not_supported() {
 }
 
 #[test]
+fn only_a_refusal_of_the_relation_makes_its_id_stale() {
+    for (stderr, exists) in [
+        ("ERROR relation 3 not found", Some(false)),
+        ("ERROR permission denied", Some(false)),
+        ("ERROR no network config found for binding \"cluster\"", Some(true)),
+        ("ERROR machine \"0\" has no addresses in space \"2\"", Some(true)),
+        ("ERROR connection is shut down", None),
+    ] {
+        let fake = Fake::exiting(1, stderr);
+        assert_eq!(fake.tools().relation_exists(&cluster()).ok(), exists, "{stderr}");
+    }
+}
+
+#[test]
 fn an_error_has_arguments_exit_code_and_stderr_on_one_line() {
     let fake = Fake::exiting(2, "ERROR cannot write\nrelation settings\n");
     let changes: Changes = [("key".to_owned(), Some("s3cret".to_owned()))].into();

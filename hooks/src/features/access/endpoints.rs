@@ -3,7 +3,7 @@
 use juju::{Bag, Level, Scope};
 
 use crate::machine::ports::{self, OpenPortError};
-use crate::machine::relations::{listed, unless_gone, write_entries};
+use crate::machine::relations::{live_relations, unless_gone, write_entries};
 use crate::machine::unit::Unit;
 use crate::model::agent::AgentStatus;
 use crate::model::credentials::MEMBER;
@@ -31,7 +31,7 @@ pub(crate) fn publish(
             port,
             facts.security.scheme,
         );
-        for id in listed(unit, endpoint.name())? {
+        for id in live_relations(unit, endpoint.name())? {
             let own = unit.tools.relation_get(&id, &Bag::Unit(facts.unit.clone()));
             let Some(bag) = unless_gone(own)? else { continue };
             let mut entries = entries.clone();

@@ -6,7 +6,7 @@ use super::etcd_client::requests::{Requirer, requirers};
 use super::options::AuthOptions;
 use super::users::StoreAuth;
 use crate::machine::host::random_bytes;
-use crate::machine::relations::{broken, client_relations, listed};
+use crate::machine::relations::{broken, client_relations, live_relations};
 use crate::machine::secrets::generated_passwords;
 use crate::machine::unit::Unit;
 use crate::model::agent::AgentStatus;
@@ -61,7 +61,7 @@ pub(super) fn read<'a>(unit: &Unit, mut context: Context<'a>) -> Result<Context<
         unit.log(Level::Warning, &format!("cannot list users: {error}"));
     }
     found.broken = broken(unit).map(RelationId::number);
-    found.relations = listed(unit, ETCD_CLIENT)?;
+    found.relations = live_relations(unit, ETCD_CLIENT)?;
     if !context.options.is_on {
         return Ok(context);
     }

@@ -13,9 +13,9 @@ pub(super) const GRACE_S: u64 = 600;
 /// Why scheduled backups do not arrive in a reachable backup store.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ScheduleError {
-    #[error("the backup store is encrypted; {RECIPIENTS_REMEDY}")]
+    #[error("the store is encrypted; {RECIPIENTS_REMEDY}")]
     MissingRecipients,
-    #[error("revision {revision} is {waited_min} min old: see journalctl -u {service}")]
+    #[error("revision {revision} is {waited_min} min old: see journalctl -u {}", service.trim_end_matches(".service"))]
     Overdue { revision: u64, waited_min: u64, service: String },
 }
 

@@ -81,7 +81,7 @@ pub enum SettingError {
     #[error("endpoint is not an https, wasbs or abfss URL")]
     AzureEndpoint,
     /// GCS's `secret-key` is not JSON with a private key.
-    #[error("secret-key is not the JSON key file of a service account")]
+    #[error("secret-key is not a service account's JSON key")]
     GcsKey,
     /// S3's `tls-ca-chain` is not a JSON list of PEM certificates.
     #[error("tls-ca-chain is not a list of certificates")]

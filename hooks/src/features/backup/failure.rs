@@ -18,7 +18,7 @@ pub enum QuoratectlError {
     #[error(transparent)]
     Command(#[from] CommandError),
     /// A command on the backup store was killed after its timeout.
-    #[error("no response from {store} within {} s", time_max.as_secs())]
+    #[error("no response from {store} in {} s", time_max.as_secs())]
     StoreTimedOut {
         /// The store's directory or URL.
         store: String,

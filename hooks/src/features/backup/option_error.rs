@@ -17,10 +17,7 @@ pub enum BackupOptionError {
         keep_max: i64,
     },
     /// An interval is not a duration, or is out of range.
-    #[error(
-        "option {name} is `{}`: use a duration from 1s to 365d, such as 90m or 24h",
-        shown(given)
-    )]
+    #[error("option {name} is `{}`: use a duration from 1s to 365d, such as 90m", shown(given))]
     InvalidInterval {
         /// The option's name.
         name: String,
@@ -47,18 +44,18 @@ pub enum BackupOptionError {
     },
     /// The secret in `backup-user` cannot be read, or lacks a key.
     #[error(
-        "option backup-user: use a secret with the keys username and password, and run juju grant-secret"
+        "option backup-user: use a secret with keys username and password, and run juju grant-secret"
     )]
     UnusableUserSecret,
     /// `backup-user` lacks the name or the password, or has a control character.
     #[error("option backup-user: use name:password, or the URI of a secret")]
     InvalidUser,
     /// `backup-encrypt-to` is not a usable list of public keys.
-    #[error("option backup-encrypt-to {0}: use age-keygen's public keys, or none")]
+    #[error("option backup-encrypt-to {0}: use age public keys, or none")]
     InvalidRecipients(RecipientsError),
     /// The secret in `backup-identity` cannot be read, or lacks its key.
     #[error(
-        "option backup-identity: use the URI of a secret with the key identity, and run juju grant-secret"
+        "option backup-identity: use the URI of a secret with key identity, and run juju grant-secret"
     )]
     UnusableIdentitySecret,
 }

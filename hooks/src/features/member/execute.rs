@@ -126,7 +126,8 @@ impl Executor<'_> {
         if is_ready(outcome.agent.as_ref()) {
             self.release_leftover_locks();
         }
-        let archive = newest_archive(&run.claim.data.path);
+        let cluster_id = outcome.agent.as_ref().and_then(|agent| agent.cluster_id.as_deref());
+        let archive = newest_archive(&run.claim.data.path, cluster_id);
         let running = self.stored.running.clone().unwrap_or_default().release;
         let refresh = Some(Progress { wanted: id, running, is_paused });
         Ok(Outcome { problem: outcome.problem.or(problem), hint, archive, refresh, ..outcome })

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use juju::{AddressKind, Network};
 
-use crate::machine::relations::listed;
+use crate::machine::relations::live_relations;
 use crate::machine::unit::Unit;
 use crate::model::databag::{CLUSTER, ETCD_CLIENT};
 use crate::model::error::Error;
@@ -14,8 +14,10 @@ use crate::model::options::Options;
 /// Reads this unit's addresses. Once the member has run, an error fails the hook: a missing address would restart the
 /// member with other URLs.
 pub(crate) fn read(unit: &Unit, is_running: bool) -> Result<Addresses, Error> {
+    // Without a relation, Juju would use that of the hook, which may be gone.
+    let peer_relation = live_relations(unit, CLUSTER)?.into_iter().next();
     // Early in a unit's life, or without an address in its space, a binding has no network configuration.
-    let network = |binding: &str| match unit.tools.network_get(binding) {
+    let network = |binding: &str| match unit.tools.network_get(binding, peer_relation.as_ref()) {
         Err(error) if is_running && !error.is_missing_address() => Err(error),
         result => Ok(unit.tolerate(result).unwrap_or_default()),
     };
@@ -38,7 +40,7 @@ pub(crate) fn read(unit: &Unit, is_running: bool) -> Result<Addresses, Error> {
     };
     for endpoint in BINDABLE {
         // The default binding of an unused endpoint must not open the member to another space.
-        if endpoint == ETCD_CLIENT && listed(unit, endpoint)?.is_empty() {
+        if endpoint == ETCD_CLIENT && live_relations(unit, endpoint)?.is_empty() {
             continue;
         }
         let network = network(endpoint)?;

@@ -19,7 +19,7 @@ use std::collections::BTreeMap;
 use juju::{Bag, RelationId, Scope};
 use serde_json::json;
 
-use crate::machine::relations::{listed, write_entries};
+use crate::machine::relations::{live_relations, write_entries};
 use crate::machine::unit::Unit;
 use crate::model::databag::{COS_AGENT, Entries};
 use crate::model::error::Error;
@@ -53,7 +53,7 @@ pub(crate) fn reconcile(
 fn read(unit: &Unit) -> Result<BTreeMap<RelationId, BTreeMap<String, String>>, Error> {
     let own = Bag::Unit(unit.environment.unit.clone());
     let with_bag = |id| unit.tolerate(unit.tools.relation_get(&id, &own)).map(|bag| (id, bag));
-    Ok(listed(unit, COS_AGENT)?.into_iter().filter_map(with_bag).collect())
+    Ok(live_relations(unit, COS_AGENT)?.into_iter().filter_map(with_bag).collect())
 }
 
 /// Builds this unit's databag. `trust` has the members' CA certificates, PEM. `client` has the collector's certificate

@@ -436,7 +436,8 @@ mod tests {
         let names = SubjectNames { common_name: "etcd".to_owned(), sans: vec![] };
         let key = RedactedString("key".to_owned());
         let (issuer, kind) = (Issuer::Own, KeyKind::Ecdsa);
-        let request = Request { issuer, names, key, text: "csr m".to_owned(), kind };
+        let request =
+            Request { issuer, names, key, text: "csr m".to_owned(), kind, replaces: None };
         let credential = Credential { request: Some(request), ..Credential::default() };
         let offers = app_databag.offers(&[(MEMBER.to_owned(), credential)].into());
         assert_eq!(offers[MEMBER].authority, pem("A"));

@@ -84,7 +84,7 @@ pub fn due(
             return active.is_none_or(|active| !is_good(store, active, names, issuer, now_s));
         };
         // A pending CSR is not replaced by an identical one.
-        let is_answered = active.is_some_and(|active| active.key == request.key);
+        let is_answered = active.is_some_and(|active| request.is_answered_by(active));
         let is_renewal_due =
             is_answered && active.is_some_and(|active| now_s >= active.renew_at_s());
         let is_pending_with_other_key_kind = !is_answered && request.kind != issuer.key_kind();
@@ -138,8 +138,15 @@ pub fn request(
     new: Vec<(String, KeyAndRequest)>,
 ) {
     store.credentials.retain(|purpose, _| needs.contains_key(purpose));
-    for (purpose, request) in requests(needs, issuer, new) {
-        store.credentials.entry(purpose).or_default().request = Some(request);
+    for (purpose, mut request) in requests(needs, issuer, new) {
+        let credential = store.credentials.entry(purpose).or_default();
+        if let Some(active) = &credential.active
+            && issuer == Issuer::Provider
+            && active.issuer == Issuer::Provider
+        {
+            request.replaces = Some(fingerprint(&active.certificate));
+        }
+        credential.request = Some(request);
     }
     store.is_renewal_asked = false;
 }
@@ -172,7 +179,7 @@ fn requests<'a>(
     new.into_iter().filter_map(move |(purpose, requested)| {
         let (names, kind) = (needs.get(&purpose)?.clone(), issuer.key_kind());
         let KeyAndRequest { key, request: text } = requested;
-        Some((purpose, Request { issuer, names, key, text, kind }))
+        Some((purpose, Request { issuer, names, key, text, kind, replaces: None }))
     })
 }
 

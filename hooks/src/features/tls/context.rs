@@ -200,9 +200,9 @@ impl Context<'_> {
 
     /// The current issuer's name, for status messages.
     pub(super) fn issuer_name(&self) -> String {
-        match (self.issuer, &self.provider) {
-            (Some(Issuer::Provider), Some(_)) => self.provider_name(),
-            _ => "the Juju leader".to_owned(),
+        match self.issuer {
+            Some(Issuer::Provider) => self.provider_name(),
+            Some(Issuer::Own) | None => "the Juju leader".to_owned(),
         }
     }
 

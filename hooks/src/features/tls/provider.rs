@@ -8,6 +8,10 @@
 //! A provider's version is known only when it responds, so requests are published in both formats. Each version reads
 //! its own databag keys and ignores the others.
 //!
+//! A provider of version 0 signs again only if the requested SANs change, so each renewal adds a SAN of its own
+//! ([`renewal_san`]). easyrsa never signs a client certificate again, so that is renewed as a further server certificate, which
+//! clients can use too.
+//!
 //! A provider that refuses to sign gives a reason for each CSR in `request_errors`.
 
 use std::collections::BTreeMap;
@@ -27,6 +31,9 @@ const REASON_CHARS_MAX: usize = 200;
 
 /// Error codes for transient failures of the provider, such as a sealed Vault.
 const SERVER_ERRORS: std::ops::Range<u32> = 200..300;
+
+/// Number of hex digits that tell one renewal from another.
+const RENEWAL_DIGITS: usize = 12;
 
 /// Name of the endpoint in metadata.yaml.
 pub const ENDPOINT: &str = "certificates";
@@ -91,15 +98,30 @@ pub fn requests(
     let member = names.get(MEMBER);
     let of_member = |text: &dyn Fn(&SubjectNames) -> String| member.map(text).unwrap_or_default();
     entries.insert("common_name", of_member(&|names| names.common_name.clone()));
-    entries.insert("sans", of_member(&|names| json!(names.sans).to_string()));
+    let sans = |purpose: &str, names: &SubjectNames| -> Vec<String> {
+        names.sans.iter().cloned().chain(renewal_san(credentials, purpose)).collect()
+    };
+    entries.insert("sans", of_member(&|names| json!(sans(MEMBER, names)).to_string()));
     entries.insert("certificate_name", of_member(&|_| underscored(unit)));
-    let clients: BTreeMap<&str, Value> = names
-        .iter()
-        .filter(|(purpose, _)| *purpose != MEMBER)
-        .map(|(_, names)| (names.common_name.as_str(), json!({"sans": names.sans})))
-        .collect();
-    entries.insert("client_cert_requests", some(!clients.is_empty(), &json!(clients)));
+    let (mut first, mut renewed) = (BTreeMap::new(), BTreeMap::new());
+    for (purpose, names) in names.iter().filter(|(purpose, _)| *purpose != MEMBER) {
+        let is_renewal = renewal_san(credentials, purpose).is_some();
+        let requests = if is_renewal { &mut renewed } else { &mut first };
+        requests.insert(&names.common_name, json!({"sans": sans(purpose, names)}));
+    }
+    // The provider remembers one request for each common name, and two relations of one application have the same.
+    first.retain(|name, _| !renewed.contains_key(name));
+    entries.insert("client_cert_requests", some(!first.is_empty(), &json!(first)));
+    entries.insert("cert_requests", some(!renewed.is_empty(), &json!(renewed)));
     entries
+}
+
+/// The SAN that makes a provider of version 0 sign again; `None` unless the request for `purpose` is a renewal. No host has
+/// a name in the domain `invalid` (RFC 6761).
+fn renewal_san(credentials: &BTreeMap<String, Credential>, purpose: &str) -> Option<String> {
+    let request = credentials.get(purpose)?.to_provider()?;
+    request.replaces.as_ref()?;
+    Some(format!("renewal-{}.invalid", &fingerprint(&request.text)[..RENEWAL_DIGITS]))
 }
 
 fn some(is_some: bool, value: &Value) -> String {
@@ -122,7 +144,8 @@ impl Provider {
         {
             return version_1_responses(&self.entries("certificates"), &self.errors(), credentials);
         }
-        let units = self.unit_bags.iter().map(|bag| version_0_responses(bag, unit, names));
+        let units =
+            self.unit_bags.iter().map(|bag| version_0_responses(bag, unit, credentials, names));
         units.into_iter().find(|answers| !answers.is_empty()).unwrap_or_default()
     }
 
@@ -217,11 +240,12 @@ fn version_1_responses(
         .collect()
 }
 
-/// Parses version 0. The member's certificate has its own databag keys, and client certificates are in a map by common
-/// name. A provider without that map has one shared client certificate.
+/// Parses version 0. The member's certificate has its own databag keys, and client certificates are in maps by common
+/// name. A provider without those maps has one shared client certificate.
 fn version_0_responses(
     bag: &BTreeMap<String, String>,
     unit: &UnitName,
+    credentials: &BTreeMap<String, Credential>,
     names: &BTreeMap<String, SubjectNames>,
 ) -> Responses {
     let unit = underscored(unit);
@@ -233,16 +257,23 @@ fn version_0_responses(
     let pair = |prefix: &str| {
         Some(made(text(&format!("{prefix}.cert"))?, text(&format!("{prefix}.key"))?))
     };
-    let processed: BTreeMap<String, Value> = text(&format!("{unit}.processed_client_requests"))
-        .and_then(|text| serde_json::from_str(text).ok())
-        .unwrap_or_default();
-    let client = |name: &str| {
-        let found = processed.get(name)?;
+    let map = |key: &str| -> BTreeMap<String, Value> {
+        let text = text(&format!("{unit}.{key}")).unwrap_or_default();
+        serde_json::from_str(text).unwrap_or_default()
+    };
+    let (first, renewed) = (map("processed_client_requests"), map("processed_requests"));
+    let client = |name: &String| {
+        if first.is_empty() && renewed.is_empty() {
+            return pair("client");
+        }
+        let mut of_name = names.iter().filter(|(_, names)| names.common_name == *name);
+        let is_renewal = of_name.any(|(purpose, _)| renewal_san(credentials, purpose).is_some());
+        let found = if is_renewal { renewed.get(name) } else { first.get(name) }?;
         Some(made(found.get("cert")?.as_str()?, found.get("key")?.as_str()?))
     };
     let found = |purpose: &str, names: &SubjectNames| match purpose {
         MEMBER => pair(&format!("{unit}.server")),
-        _ => client(&names.common_name).or_else(|| pair("client")),
+        _ => client(&names.common_name),
     };
     names
         .iter()
@@ -307,7 +338,7 @@ mod tests {
             let text = format!("csr of {purpose}\n");
             let key = RedactedString("key".to_owned());
             let (issuer, kind) = (Issuer::Provider, KeyKind::Rsa);
-            let request = Request { issuer, names, key, text, kind };
+            let request = Request { issuer, names, key, text, kind, replaces: None };
             (purpose, Credential { request: Some(request), ..Credential::default() })
         };
         names().into_iter().map(request).collect()

@@ -11,7 +11,7 @@ use super::handover::dying_members;
 use super::issuer::ProviderState;
 use super::provider::{self, Provider};
 use super::unit_databag::UnitDatabag;
-use crate::machine::relations::{client_relations, is_related, listed, unless_gone};
+use crate::machine::relations::{client_relations, is_related, live_relations, unless_gone};
 use crate::machine::unit::Unit;
 use crate::model::auth::AuthState;
 use crate::model::credentials::{CredentialStore, MEMBER};
@@ -86,7 +86,7 @@ pub(super) fn read<'a>(
 /// The provider at `endpoint`, unless its relation was removed by force.
 pub(super) fn provider_at(unit: &Unit, endpoint: &str) -> Result<Option<Provider>, juju::Error> {
     let read = |id: &RelationId| unless_gone(read_provider(unit, id.clone())).transpose();
-    listed(unit, endpoint)?.iter().find_map(read).transpose()
+    live_relations(unit, endpoint)?.iter().find_map(read).transpose()
 }
 
 fn read_provider(unit: &Unit, relation: RelationId) -> Result<Provider, juju::Error> {

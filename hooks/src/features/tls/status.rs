@@ -12,6 +12,7 @@ use super::unit_databag::UnitDatabag;
 use crate::model::credentials::{
     Credential, CredentialStore, Issuer, MEMBER, OPERATOR, relation_purpose,
 };
+use crate::model::options::values::boolean;
 use crate::model::phase::Phase;
 use crate::model::security::Security;
 use crate::model::status::{TlsChange, TlsText};
@@ -55,8 +56,12 @@ impl Context<'_> {
             Some(false) if !is_served => (unsigned, None),
             _ => (None, unsigned),
         };
-        let conflict = self
+        let mut conflict = self
             .auth_conflict(app_databag.phase, active.is_none_or(|active| active.has_asked_name));
+        // Once the option is reset, the Juju leader disables authentication, and then TLS is turned off.
+        if boolean(&self.facts.config, "auth", false) == Ok(false) {
+            conflict = None;
+        }
         Security {
             phase,
             member_name: active
@@ -80,6 +85,7 @@ impl Context<'_> {
                 .then(|| self.progress(store, app_databag))
                 .flatten(),
             is_rotating_ca: app_databag.is_rotating_ca(),
+            has_packaged_credentials: store.packaged_authority.is_some(),
             is_packaged_ca_retired: app_databag.phase.accepts_tls()
                 && store.is_packaged_ca_retired(),
             scheme: app_databag.phase.scheme(),

@@ -36,7 +36,7 @@ pub enum OptionError {
     /// `election-timeout` is too long, or too short for the heartbeat interval.
     #[error(
         "option election-timeout is {given}: use a value from {least} (5 times heartbeat-interval) to \
-         {ELECTION_MS_MAX} milliseconds"
+         {ELECTION_MS_MAX} ms"
     )]
     ElectionTimeoutOutOfRange {
         /// The configured value.
@@ -111,7 +111,7 @@ pub enum OptionError {
         flag: String,
     },
     /// `extra-args` has a flag that an option sets.
-    #[error("option extra-args contains --{flag}: use option {option} instead")]
+    #[error("option extra-args contains --{flag}: use option {option}")]
     FlagHasOption {
         /// The flag, without leading dashes.
         flag: String,

@@ -34,7 +34,7 @@ pub enum ExtraSansError {
     TooManyNames,
     /// An entry is neither a DNS name nor an IP address.
     #[error(
-        "option {OPTION} contains `{}`: use DNS names or IP addresses, without wildcard, scheme or port",
+        "option {OPTION} contains `{}`: use DNS names or IP addresses, without *, scheme or port",
         shown(name)
     )]
     InvalidName {

@@ -102,7 +102,7 @@ impl fmt::Display for AccessText<'_> {
             ),
             Self::ClientNeedsTls { app } => write!(
                 f,
-                "application {app} can authenticate only by certificate: set option tls or relate endpoint certificates"
+                "application {app} can authenticate only by certificate: set option tls or relate certificates"
             ),
             Self::AwaitingClientCertificate { app } => {
                 write!(f, "authentication waits until application {app} uses its certificate")

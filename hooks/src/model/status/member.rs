@@ -139,7 +139,7 @@ impl fmt::Display for MemberText<'_> {
                 write!(f, "port {port} is opened by another unit on this machine: change option port")
             }
             Self::RolledBackForPorts(ports) => {
-                write!(f, "port {} is in use by another program, change rolled back: stop that program or change the option", port_list(ports))
+                write!(f, "port {} is in use by another program, change rolled back: free it or change the option", port_list(ports))
             }
             Self::OptionsRolledBack => f.write_str(
                 "the member did not become ready with these options and was rolled back: correct the changed options",
@@ -148,7 +148,7 @@ impl fmt::Display for MemberText<'_> {
                 write!(f, "release {release} did not become ready and was rolled back: {remedy}")
             }
             Self::TrialInconclusive => f.write_str(
-                "the member is not ready even after a rollback: check the other units, and the change is then tried again",
+                "the member is not ready even after a rollback: check the other units, and the change is retried",
             ),
             Self::OptionsFailedOn { unit } => write!(
                 f,
@@ -164,8 +164,7 @@ impl fmt::Display for MemberText<'_> {
             }
             Self::CannotLeave { fault: Some(fault), .. } => write!(f, "cannot leave without losing quorum, {fault}"),
  Self::CannotLeave { serving, voters, fault: None } => write!(f,
- "cannot leave without losing quorum: {serving} of {voters} voters would remain; start or force-remove the units \
-                 that are down"),
+ "cannot leave without losing quorum: {serving} of {voters} voters would remain; start or force-remove the lost units"),
  Self::QuotaLow { percent, quota_bytes, keeps_all_history } => write!(
                 f,
                 "database is at {percent}% of its {} quota: {}",

@@ -46,20 +46,20 @@ pub(crate) enum ReleaseRemedy {
 impl ReleaseRemedy {
     pub(crate) fn as_str(self) -> &'static str {
         match self {
-            Self::Charm => "refresh the charm, or set bin-source",
+            Self::Charm => "refresh again, or set bin-source",
             Self::Resource => "attach another resource release",
-            Self::Url => "set another bin-source and source-sum",
+            Self::Url => "change bin-source and source-sum",
         }
     }
 }
 
 impl fmt::Display for ReleaseText<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let set_checksum = |app| format!("juju config {app} source-sum=\"$(sha256sum FILE)\"");
+        let set_checksum = |app| format!("juju config {app} source-sum=SHA256");
         match *self {
             Self::CannotInstall { reason } => write!(f, "cannot install release: {}; check the archive and source-sum", cause_in(reason)),
             Self::ResourceIsEtcd => f.write_str(
-                "resource release is a release of etcd, but this charm runs the etcd-compatible Quorate: reset source-sum",
+                "resource release is a release of etcd, but this charm runs Quorate: reset source-sum",
             ),
             Self::NotTriedHere { release, unit, remedy } => write!(
                 f,
@@ -67,7 +67,7 @@ impl fmt::Display for ReleaseText<'_> {
             ),
             Self::Paused { release, app, number } => write!(
                 f,
-                "refresh to release {release} is paused after {app}/{number}: check that unit, then run action resume-refresh"
+                "refresh to release {release} is paused after {app}/{number}: check that unit, then run resume-refresh"
             ),
             Self::RunsUnverifiedResource { app } => {
                 write!(f, "the running resource has no checksum: {}", set_checksum(app))

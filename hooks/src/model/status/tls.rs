@@ -17,7 +17,7 @@ pub(crate) enum TlsText<'a> {
     UnusableCertificate { issuer: &'a str, reason: &'a str },
     Refused { issuer: &'a str, subject: &'a str, reason: &'a str },
     Unsigned { issuer: &'a str, subject: &'a str },
-    RotatingCa,
+    RotatingCa { has_packaged_credentials: bool },
     PackagedCaRetired,
     NotRenewed { issuer: &'a str, expiry: Expiry },
     Changing(TlsChange),
@@ -60,9 +60,10 @@ impl fmt::Display for TlsText<'_> {
             Self::Refused { issuer, subject, reason } => {
                 write!(f, "{issuer} refuses the CSR for {subject}: {}; check the issuer", cause_in(reason))
  }
- Self::Unsigned { issuer, subject } => write!(f, "{issuer} has not signed the CSR for {subject}: sign it there, or check the issuer"),
- Self::RotatingCa => f.write_str("rotating the CA (tls-grace): afterwards, run action package-client-credentials again"),
- Self::PackagedCaRetired => f.write_str("packaged credentials have a retired CA: run action package-client-credentials on this unit"),
+ Self::Unsigned { issuer, subject } => write!(f, "{issuer} has not signed the CSR for {subject}: if this lasts, sign it there, or check the issuer"),
+ Self::RotatingCa { has_packaged_credentials: false } => f.write_str("rotating the CA (tls-grace)"),
+ Self::RotatingCa { has_packaged_credentials: true } => f.write_str("rotating the CA (tls-grace): afterwards, run package-client-credentials"),
+ Self::PackagedCaRetired => f.write_str("packaged credentials have a retired CA: run package-client-credentials here"),
             Self::NotRenewed { issuer, expiry } => write!(
                 f,
                 "this unit's certificate {} and {issuer} has not renewed it: check the issuer",
@@ -80,10 +81,10 @@ impl fmt::Display for TlsText<'_> {
                  certificates",
             ),
             Self::KeptOnForAuth => f.write_str(
-                "option auth keeps TLS on, without renewing certificates: set option tls, relate certificates, or reset auth",
+                "option auth keeps TLS on, without renewals: set option tls, relate certificates, or reset auth",
             ),
             Self::CommonNameChanged => f.write_str(
-                "the provider changed the common name, which bypasses auth: make it keep the name, then run renew-certificates",
+                "the provider changed the common name, which bypasses auth: correct that, then run renew-certificates",
             ),
         }
     }

@@ -30,6 +30,8 @@ pub(crate) enum UnitText<'a> {
     VotersWithoutUnit(&'a [String]),
     UnusedStorage { storage: &'a StorageId },
     ArchivedData { archive: &'a Path },
+    OtherNotReady { unit: &'a UnitName },
+    OtherBlocked { unit: &'a UnitName },
 }
 
 impl fmt::Display for UnitText<'_> {
@@ -42,7 +44,11 @@ impl fmt::Display for UnitText<'_> {
             }
             Self::Joining { reason: "" } => f.write_str("joining"),
             Self::Joining { reason } => {
-                write!(f, "joining: {}; check the other units and the network", cause_in(reason))
+                write!(
+                    f,
+                    "joining: {}; if this lasts, check the other units and the network",
+                    cause_in(reason)
+                )
             }
             Self::CatchingUp => f.write_str("joining: catching up"),
             Self::Starting { reason: "" } => f.write_str("starting"),
@@ -53,7 +59,7 @@ impl fmt::Display for UnitText<'_> {
             }
             Self::Rejoining => f.write_str("rejoining the cluster"),
             Self::NotResponding { service } => {
-                write!(f, "the member does not respond: see journalctl -u {service}")
+                write!(f, "the member does not respond: if this lasts, see journalctl -u {service}")
             }
             Self::ServiceDown { service } => {
                 write!(f, "the service is down: see journalctl -u {service}")
@@ -61,7 +67,7 @@ impl fmt::Display for UnitText<'_> {
             Self::Removed => f.write_str("left the cluster; the unit is being removed"),
             Self::LeftWithStorage { unit } => write!(
                 f,
-                "left the cluster with its storage: juju attach-storage {unit} STORAGE, or remove it"
+                "left the cluster with its storage: juju attach-storage {unit} ID, or remove it"
             ),
             Self::OtherCluster { own, known } => {
                 write!(
@@ -71,8 +77,8 @@ impl fmt::Display for UnitText<'_> {
             }
             Self::ClusterLost { has_archive } => write!(
                 f,
-                "no unit has the data of this cluster{}: juju add-unit --attach-storage, or run action restore",
-                if has_archive { ", only archived data" } else { "" }
+                "no unit has the data of this cluster{}: juju add-unit --attach-storage, or run restore",
+                if has_archive { ", only an archive" } else { "" }
             ),
             Self::TlsFilesUnusable { reason } => write!(
                 f,
@@ -95,8 +101,10 @@ impl fmt::Display for UnitText<'_> {
                 f,
                 "storage {storage} is unused: detach it, then juju add-unit --attach-storage {storage}"
             ),
+            Self::OtherNotReady { unit } => write!(f, "waiting for {unit}"),
+            Self::OtherBlocked { unit } => write!(f, "blocked by {unit}: see its status"),
             Self::ArchivedData { archive } => {
-                write!(f, "archived data in {}: delete it if unneeded", archive.display())
+                write!(f, "archive {} may hold lost writes", archive.display())
             }
         }
     }

@@ -1,9 +1,12 @@
 //! Fits a status message into the table of `juju status` without losing its remedy.
 
-use juju::{Status, UnitName};
+use juju::UnitName;
 
 /// `juju status` cuts a longer message.
 const MESSAGE_BYTES_MAX: usize = 120;
+
+/// What `juju status` puts before a unit's message while a hook runs, for the longest of the hooks that it names.
+const HOOK_PREFIX: &str = "(config-changed) ";
 
 /// A last clause that leaves less than this for the cause is not a remedy, but the rest of another program's message.
 const CAUSE_BYTES_MIN: usize = 20;
@@ -25,10 +28,9 @@ pub(crate) struct StatusWidth<'a> {
 }
 
 impl<'a> StatusWidth<'a> {
-    /// The space for a status of `unit`. Unless that status is `active`, the application may repeat it with a prefix.
-    pub(crate) fn of_unit(unit: &'a UnitName, status: Status) -> Self {
-        let prefix_bytes = if status == Status::Active { 0 } else { shortest_prefix(unit).len() };
-        Self { app: unit.app(), bytes: MESSAGE_BYTES_MAX - prefix_bytes }
+    /// The space for a status of `unit`. The application's status has no hook prefix, so it can name the unit instead.
+    pub(crate) fn of_unit(unit: &'a UnitName) -> Self {
+        Self { app: unit.app(), bytes: MESSAGE_BYTES_MAX - HOOK_PREFIX.len() }
     }
 
     /// Shortens `text` if it is too long. In this order, until it fits: lists of units, long words, the number of
@@ -94,13 +96,7 @@ pub(crate) fn with_unit_prefix(unit: &UnitName, message: &str) -> String {
     if text.len() <= MESSAGE_BYTES_MAX {
         return text;
     }
-    // Not every caller has fitted the message to leave space for the prefix.
-    shortest_prefix(unit) + &StatusWidth::of_unit(unit, Status::Blocked).fit(message)
-}
-
-fn shortest_prefix(unit: &UnitName) -> String {
-    let (name, number) = (format!("{unit}: "), format!("unit {}: ", unit.number()));
-    if name.len() <= number.len() { name } else { number }
+    format!("unit {}: {}", unit.number(), StatusWidth::of_unit(unit).fit(message))
 }
 
 /// The cause, and the last clause with its separator; the latter is empty if there is only one clause.

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 
 use juju::{Status, UnitName};
 
-use crate::model::status::{StatusWidth, UnitText, split_remedy, with_unit_prefix};
+use crate::model::status::{StatusWidth, UnitText, split_remedy, with_advice, with_unit_prefix};
 use samples::Sample;
 
 /// `juju status` cuts a longer message.
@@ -61,10 +61,11 @@ impl Names {
     }
 }
 
-/// Each text alone, and each note after the health of a serving member.
+/// Each text alone, and each note after the health of a serving member, once its fault has lasted.
 fn messages(names: &Names) -> Vec<(Status, String)> {
     let healthy = UnitText::Healthy { voters: names.units.len() + 1 }.to_string();
     let message = |Sample { status, text, is_note }| {
+        let text = with_advice(&text);
         (status, if is_note { format!("{healthy}; {text}") } else { text })
     };
     samples::all(names).into_iter().map(message).collect()
@@ -72,11 +73,12 @@ fn messages(names: &Names) -> Vec<(Status, String)> {
 
 /// What the unit and the application show.
 fn shown(names: &Names, status: Status, text: &str) -> [String; 2] {
-    let of_unit = StatusWidth::of_unit(&names.unit, status).fit(text);
+    let of_unit = StatusWidth::of_unit(&names.unit).fit(text);
+    let during_a_hook = format!("(config-changed) {of_unit}");
     if status == Status::Active {
-        return [of_unit.clone(), of_unit];
+        return [of_unit, during_a_hook];
     }
-    [with_unit_prefix(&names.unit, &of_unit), of_unit]
+    [with_unit_prefix(&names.unit, &of_unit), during_a_hook]
 }
 
 /// The text after the health of a serving member, or all of it.
@@ -154,7 +156,7 @@ fn no_status_names_a_flag_or_a_command_of_the_server() {
 #[test]
 fn problem_beside_an_unhealthy_cluster_keeps_the_verdict_and_its_own_remedy() {
     for names in [Names::ordinary(), Names::long()] {
-        let width = StatusWidth::of_unit(&names.unit, Status::Blocked);
+        let width = StatusWidth::of_unit(&names.unit);
         let problems = samples::all(&names);
         let mut faults = Vec::new();
         for health in samples::unhealthy(&names) {

@@ -105,11 +105,11 @@ fn unit(names: &Names) -> Texts {
     variants!(UnitText {
         Active: VotersWithoutUnit(&names.units), VotersWithoutUnit(&names.units[..1]), UnusedStorage { storage },
             ArchivedData { archive: &names.path }, GoalStateFails;
-        Waiting: Joining { reason }, CatchingUp, NotResponding { service };
+        Waiting: OtherNotReady { unit: &names.unit }, Joining { reason }, CatchingUp, NotResponding { service };
         Maintenance: Starting { reason }, Rejoining, Removed;
         Blocked: CannotStart { reason, service }, ServiceDown { service }, LeftWithStorage { unit: &names.unit },
             OtherCluster { own: CLUSTER, known: CLUSTER }, ClusterLost { has_archive: true },
-            TlsFilesUnusable { reason }, OtherCannotLeave { unit: &names.unit };
+            OtherBlocked { unit: &names.unit }, TlsFilesUnusable { reason }, OtherCannotLeave { unit: &names.unit };
     } except Healthy, Unhealthy)
 }
 
@@ -173,7 +173,7 @@ fn tls(names: &Names) -> Texts {
     let (issuer, subject, reason) =
         (application.as_str(), application.as_str(), names.foreign.as_str());
     variants!(TlsText {
-        Active: RotatingCa, PackagedCaRetired;
+        Active: RotatingCa { has_packaged_credentials: true }, PackagedCaRetired;
         Waiting: AwaitingAnyCertificate, AwaitingCertificate { issuer }, AwaitingTrust { issuer },
             Unsigned { issuer, subject };
         Maintenance: Changing(TlsChange::On), AwaitingUnits(TlsChange::Off, &names.units),

@@ -74,13 +74,20 @@ impl Model {
         Ok(())
     }
 
-    /// `juju remove-saas --force`: no hook runs and `relation-ids` still lists the relation, but its
-    /// data cannot be read or written. Once the same endpoints are related again, the old ID leads to the new relation,
-    /// except in Juju 4. [`Model::restart_agent`] clears the ID, and [`Model::remove_relation`] lets the agents notice.
+    /// `juju remove-relation --force` or `juju remove-saas --force`: the controller deletes the relation at once, and
+    /// `relation-ids` still lists it. No `-broken` hook runs; in Juju 4, most units run the `-departed` hooks. Once the same
+    /// endpoints are related again, the old ID leads to the new relation. [`Model::restart_agent`] clears the ID, and
+    /// [`Model::remove_relation`] lets the agents notice.
     pub fn force_remove_relation(&self, relation: u32) -> Result<()> {
         let mut state = lock(&self.state);
-        let found = state.relations.get_mut(&relation).filter(|relation| !relation.is_peer());
+        let State { relations, units, random, juju, .. } = &mut *state;
+        let found = relations.get_mut(&relation).filter(|relation| !relation.is_peer());
         found.ok_or_else(|| Error::new(format!("relation {relation} not found")))?.is_gone = true;
+        for scope in units.values_mut().filter_map(|unit| unit.scopes.get_mut(&relation)) {
+            if juju.departs_gone_relations() && !random.next().is_multiple_of(4) {
+                scope.found_gone = scope.members.keys().cloned().collect();
+            }
+        }
         Ok(())
     }
 

@@ -2,6 +2,7 @@
 
 use serde_json::{Value, json};
 
+use super::relation::relation_of;
 use super::{Job, Outcome, ToolError, failed, usage};
 use crate::state::app_of;
 
@@ -26,6 +27,13 @@ pub(super) fn network_get(job: &mut Job<'_>) -> Outcome {
     let args = job.args(&switches, &["format", "output", "relation"])?;
     let Some(binding) = args.rest.first() else { return usage("no arguments specified") };
     args.at_most(1)?;
+    // Unlike the relation tools, this one sends the relation's number to the controller.
+    if args.flag("relation").is_some() || job.context.call.kind.relation().is_some() {
+        let id = relation_of(job, args.flag("relation"))?;
+        if job.state.relations.get(&id).is_none_or(|relation| relation.is_gone) {
+            return failed(job.state.juju.stale_id_error(id));
+        }
+    }
     let charm = job.state.apps.get(app_of(&job.context.unit)).and_then(|app| app.charm.as_ref());
     let is_known = charm.is_some_and(|charm| {
         charm.endpoints.contains_key(binding) || charm.bindings.contains(binding)

@@ -12,8 +12,8 @@ pub(super) fn id_text(job: &Job<'_>, id: u32) -> String {
     endpoint.map_or_else(|| id.to_string(), |end| format!("{}:{id}", end.endpoint))
 }
 
-/// The relation by `-r`, else the hook's own.
-fn relation_of(job: &Job<'_>, flag: Option<&str>) -> Result<u32, ToolError> {
+/// The relation by `-r`, else the hook's own. The agent accepts every ID that it lists, also a stale one.
+pub(super) fn relation_of(job: &Job<'_>, flag: Option<&str>) -> Result<u32, ToolError> {
     let Some(text) = flag else {
         return job
             .context
@@ -34,9 +34,6 @@ fn relation_of(job: &Job<'_>, flag: Option<&str>) -> Result<u32, ToolError> {
     let is_entered =
         job.state.units.get(&job.context.unit).is_some_and(|unit| unit.scopes.contains_key(&id));
     if is_own && is_entered {
-        if job.state.resolve_relation(id).is_none() {
-            return failed(job.state.juju.gone_relation_error());
-        }
         Ok(id)
     } else {
         usage(format!("invalid value \"{text}\" for option -r: relation not found"))
@@ -123,8 +120,15 @@ pub(super) fn get(job: &mut Job<'_>) -> Outcome {
 /// A databag as this hook sees it: the first read, overlaid with the hook's uncommitted writes.
 fn bag(job: &mut Job<'_>, id: u32, entity: &str) -> Result<Bag, ToolError> {
     let own_app = app_of(&job.context.unit).to_owned();
-    let relation = &job.state.relations[&job.state.resolve_relation(id).unwrap_or(id)];
     let is_own = entity == job.context.unit || entity == own_app;
+    let Some(resolved) = job.state.resolve_relation(id) else {
+        return failed(if is_own {
+            "permission denied"
+        } else {
+            job.state.juju.gone_relation_error()
+        });
+    };
+    let relation = &job.state.relations[&resolved];
     if entity == own_app && !relation.is_peer() && !job.state.is_leader(&job.context.unit) {
         return failed("permission denied");
     }
@@ -158,6 +162,9 @@ pub(super) fn set(job: &mut Job<'_>) -> Outcome {
     if args.is_set("app") && !job.state.is_leader(&job.context.unit) {
         return failed("cannot write relation settings");
     }
+    if job.state.resolve_relation(id).is_none() {
+        return failed("cannot read relation settings: permission denied");
+    }
     if !writes.is_empty() {
         job.context.pending.relations.entry((id, entity)).or_default().extend(writes);
     }
@@ -167,6 +174,9 @@ pub(super) fn set(job: &mut Job<'_>) -> Outcome {
 pub(super) fn model(job: &mut Job<'_>) -> Outcome {
     let args = job.args(&[], &["format", "output", "relation"])?;
     let id = relation_of(job, args.flag("relation"))?;
+    if job.state.resolve_relation(id).is_none() {
+        return failed("permission denied");
+    }
     let remote = job.state.relations[&id].remote_app(app_of(&job.context.unit));
     args.print(&json!({"uuid": job.state.model_of(remote)}), "smart")
 }

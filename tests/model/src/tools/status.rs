@@ -70,7 +70,7 @@ fn app_status(job: &Job<'_>, args: &super::args::Args) -> Outcome {
         .unwrap_or_else(|| Status::new("unknown", ""));
     let mut all = shown(&own);
     for unit in job.state.units_of(app) {
-        all["units"][&unit] = shown(&job.state.units[&unit].status);
+        all["units"][&unit] = shown(&job.state.units[&unit].reported_status());
     }
     args.print(&json!({"application-status": all}), "smart")
 }

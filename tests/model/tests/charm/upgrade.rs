@@ -168,7 +168,7 @@ fn never_ready(etcd: &Etcd, archive: &[u8], carried: &str) {
     let before = pids(etcd);
     etcd.model.set_config(APP, &[("bin-source", &url), ("source-sum", &sum)]).unwrap();
     etcd.model.drain().unwrap();
-    let remedy = "set another bin-source and source-sum";
+    let remedy = "change bin-source and source-sum";
     let release = format!("release {} did not become ready", &sum[..12]);
     let here = format!("{release} and was rolled back: {remedy}");
     let status = etcd.model.status();

@@ -1,6 +1,6 @@
 //! Relation hooks for joins, departures and databag changes.
 
-use model::{Model, Version};
+use model::{End, Model, Version};
 
 use crate::tiny::{charm, deployed, model};
 
@@ -82,18 +82,54 @@ fn a_consumer_triggers_hooks_and_can_read_databags() {
     assert!(model.related_units("user:any").is_empty());
 }
 
-#[test]
-fn a_relation_removed_by_force_is_listed_and_cannot_be_read() {
-    let script = "relation-get -r $(relation-ids db) - $JUJU_UNIT_NAME || true";
-    let model = deployed(&[("update-status", script)], 1);
+/// A model whose unit `tiny/0` had the relation `db:1`, which was then removed by force.
+fn after_forced_removal(juju: Version, scripts: &[(&str, &str)]) -> Model {
+    let model = model(1, juju);
+    let charm = charm(scripts);
+    model.deploy(charm.path(), "tiny", 1, &[], &[]).unwrap();
     model.deploy_consumer("user", 1).unwrap();
     let relation = model.relate("tiny:db", "user:any").unwrap();
     model.drain().unwrap();
     model.force_remove_relation(relation).unwrap();
-    model.update_status();
     model.drain().unwrap();
-    let output = model.journal().pop().unwrap().output;
-    assert!(output.contains("ERROR relation not found"), "{output}");
+    model
+}
+
+#[test]
+fn a_relation_removed_by_force_is_listed_and_cannot_be_read() {
+    let script = "relation-ids db; relation-list -r 1 --app; exec 2>&1; set +e
+        relation-get -r 1 - tiny/0; relation-get -r 1 - user/0; network-get db -r db:1
+        network-get db -r cluster:0 >/dev/null && echo works";
+    for (juju, of_remote, of_network) in [
+        (Version::V3_6, "permission denied", "relation 1 not found"),
+        (Version::V4_0, "relation not found", "permission denied"),
+    ] {
+        let model = after_forced_removal(juju, &[("update-status", script)]);
+        model.update_status();
+        model.drain().unwrap();
+        let expected = format!(
+            "db:1\nuser\nERROR permission denied\nERROR {of_remote}\nERROR {of_network}\nworks\n"
+        );
+        assert_eq!(model.journal().pop().unwrap().output, expected);
+    }
+}
+
+#[test]
+fn juju_4_runs_departed_on_a_relation_that_is_gone_and_network_get_uses_that_relation() {
+    let script = "network-get cluster || true";
+    let model = after_forced_removal(Version::V4_0, &[("db-relation-departed", script)]);
+    let last = model.journal().pop().unwrap();
+    assert_eq!((&*last.hook, &*last.output), ("db-relation-departed", "ERROR permission denied\n"));
+}
+
+#[test]
+fn juju_4_refuses_a_hook_that_has_read_its_databag_through_two_ids() {
+    let script = "for id in $(relation-ids db); do relation-get -r $id - tiny/0; done";
+    let model = after_forced_removal(Version::V4_0, &[("db-relation-created", script)]);
+    model.relate("tiny:db", "user:any").unwrap();
+    let _ = model.drain();
+    let end = model.journal().pop().unwrap().end;
+    assert_eq!(end, End::Refused("expected 2 relations but found 1".into()));
 }
 
 #[test]

@@ -15,7 +15,7 @@ pub(crate) enum AdmissionError {
         "the certificate is too large: use at most {CERTIFICATE_BYTES_MAX} bytes, {SUBJECT_BYTES_MAX} for its subject"
     )]
     CertificateTooLarge,
-    #[error("mtls-cert is a CA certificate, or X.509 version 1: use a client certificate")]
+    #[error("mtls-cert is a CA certificate or X.509 v1: use a client certificate")]
     CaCertificate,
     #[error("{0}; use another certificate")]
     Unverifiable(tls::Error),
@@ -43,10 +43,7 @@ pub(crate) enum AdmissionError {
     WellKnownPrefix { prefix: String },
     #[error("prefix `{}` overlaps an existing user's: see option etcd-client-users", shown(prefix))]
     PrefixOfExistingUser { prefix: String },
-    #[error(
-        "another client could read the keys in `{}`: see option etcd-client-all-keys",
-        shown(prefix)
-    )]
+    #[error("another client could read the keys in `{}`: see etcd-client-all-keys", shown(prefix))]
     PrefixExposed { prefix: String },
     #[error("the relation has used {count_max} prefixes: use an earlier one, or relate again")]
     TooManyPrefixes { count_max: usize },

@@ -9,7 +9,7 @@ mod settings;
 use juju::{Bag, Changes, RelationId, Scope};
 
 use super::BackupError;
-use crate::machine::relations::{listed, unless_gone};
+use crate::machine::relations::{live_relations, unless_gone};
 use crate::machine::unit::Unit;
 use settings::{Databag, Settings};
 
@@ -63,7 +63,7 @@ impl Service {
 pub(super) fn integrators(unit: &Unit) -> Result<Vec<Integrator>, juju::Error> {
     let (tools, mut found) = (&unit.tools, Vec::new());
     for service in [Service::S3, Service::Azure, Service::Gcs] {
-        for relation in listed(unit, service.endpoint())? {
+        for relation in live_relations(unit, service.endpoint())? {
             let bag = tools.relation_app(&relation).and_then(|provider| match provider {
                 Some(app) => tools.relation_get(&relation, &Bag::App(app)),
                 None => Ok(Databag::new()),

@@ -93,7 +93,7 @@ fn unused_archive(data: &DataDir, now_s: u64) -> PathBuf {
 
 fn log_archived(unit: &Unit, why: &str, data: &DataDir, archive: &Path) {
     let line = format!(
-        "{why}: this unit's data ({}) is archived in {}; delete that directory to free disk space",
+        "{why}: this unit's data ({}) is archived in {}; it may be the only copy of some writes, so save those before you delete it",
         disk_usage(&data.path),
         archive.display()
     );

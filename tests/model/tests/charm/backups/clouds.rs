@@ -54,7 +54,7 @@ pub fn backups_go_to_azure_or_gcs() {
     shows(&etcd, "blocked", "remove relation azure-credentials or gcs-credentials");
     etcd.model.remove_relation(first).unwrap();
     respond("gcs", second, "hunter2", &[("bucket", "bucket")]);
-    shows(&etcd, "blocked", "secret-key is not the JSON key file");
+    shows(&etcd, "blocked", "secret-key is not a service account's JSON key");
     let key = json!({
         "type": "service_account", "client_email": "backup@example.com", "private_key_id": "1",
         "private_key": tls::make::new_rsa_key().unwrap(), "gcs_base_url": gcs.url,

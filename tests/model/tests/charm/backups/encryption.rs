@@ -29,7 +29,7 @@ pub fn backups_are_encrypted_and_restored_with_a_secret() {
     all_have(&etcd, "wanted");
 
     etcd.model.set_config(APP, &[("backup-encrypt-to", "")]).unwrap();
-    shows(&etcd, "blocked", "the backup store is encrypted");
+    shows(&etcd, "blocked", "the store is encrypted");
     let refusal = failed(&etcd, "etcd/0", "create-backup", json!({})).message;
     assert!(refusal.contains("backup-encrypt-to"), "{refusal}");
     assert!(!etcd.model.log().concat().contains(PRIVATE), "the private key is in the log");

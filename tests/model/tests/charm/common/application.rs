@@ -358,7 +358,7 @@ impl Drop for Etcd {
 
 /// A status message without a reminder that follows from an ordinary operation, such as a restore or a CA rotation.
 pub fn without_reminder(message: &str) -> &str {
-    let reminders = ["; archived data in ", "; rotating the CA", "; packaged credentials"];
+    let reminders = ["; archive ", "; rotating the CA", "; packaged credentials"];
     let found = reminders.iter().find_map(|reminder| message.split_once(reminder));
     found.map_or(message, |(health, _)| health)
 }

@@ -3,6 +3,7 @@
 
 mod application;
 mod client;
+mod easyrsa;
 mod etcdctl;
 mod load;
 mod provider;

@@ -8,6 +8,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use serde_json::{Value, json};
 use tls::make::{Authority, Request, Usage, Validity};
 
+use super::easyrsa::Easyrsa;
 use super::{APP, Etcd};
 
 /// How long the provider's certificates are valid.
@@ -16,7 +17,7 @@ const DAYS: u32 = 30;
 /// The interface version and behaviour of the provider.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Generation {
-    /// Version 0 (reactive charms): the provider generates the keys.
+    /// Version 0, as [`Easyrsa`] speaks it: the provider generates the keys.
     Zero,
     /// Version 1: the provider signs CSRs.
     One,
@@ -34,6 +35,8 @@ pub struct Provider {
     authority: RefCell<Authority>,
     /// The responses issued by the current CA, by request.
     answered: RefCell<BTreeMap<String, String>>,
+    /// The same for version 0.
+    easyrsa: RefCell<Easyrsa>,
     /// If set, the error with which the provider rejects every request.
     refusal: RefCell<Option<String>>,
     /// If set, the seconds for which a signed certificate is valid.
@@ -56,8 +59,18 @@ impl Provider {
         let relation = etcd.model.relate(&format!("{app}:certificates"), endpoint).unwrap();
         let authority = RefCell::new(authority());
         let (answered, refusal) = (RefCell::default(), RefCell::default());
-        let lifetime_s = Cell::new(None);
-        Self { app, endpoint, generation, relation, authority, answered, refusal, lifetime_s }
+        let (easyrsa, lifetime_s) = (RefCell::default(), Cell::new(None));
+        Self {
+            app,
+            endpoint,
+            generation,
+            relation,
+            authority,
+            answered,
+            easyrsa,
+            refusal,
+            lifetime_s,
+        }
     }
 
     /// Responds to pending requests. Call it repeatedly, in place of the provider's hooks.
@@ -72,6 +85,12 @@ impl Provider {
     pub fn replace_authority(&self) {
         *self.authority.borrow_mut() = authority();
         self.answered.borrow_mut().clear();
+        self.easyrsa.take();
+    }
+
+    /// The certificates that a provider of version 0 has marked as revoked.
+    pub fn revoked(&self) -> Vec<String> {
+        self.easyrsa.borrow().revoked.clone()
     }
 
     /// Rejects every later request with `why`, or resumes signing if it is `None`.
@@ -107,8 +126,11 @@ impl Provider {
 
     /// A certificate and its key for another application, with `name` as its common name and SAN.
     pub fn issue(&self, name: &str) -> (String, String) {
-        let pair = self.pair(&self.authority.borrow(), name, name, vec![name.to_owned()]);
-        (pair["cert"].as_str().unwrap().to_owned(), pair["key"].as_str().unwrap().to_owned())
+        let (common_name, validity) = (name.to_owned(), Validity::days(now_s(), DAYS));
+        let request =
+            Request { common_name, sans: vec![name.to_owned()], usage: Usage::Both, validity };
+        let pair = self.authority.borrow().issue(&request).unwrap();
+        (pair.cert_pem, pair.key_pem)
     }
 
     /// Removes the relation by force, and relates the same endpoints again.
@@ -157,44 +179,14 @@ impl Provider {
     }
 
     fn make(&self, etcd: &Etcd) {
-        let authority = self.authority.borrow();
-        let mut texts = vec![("ca".to_owned(), authority.cert_pem().to_owned())];
-        for unit in etcd.model.units(APP) {
-            let bag = etcd.model.databag(self.endpoint, &unit);
-            let Some(name) = bag.get("common_name") else { continue };
-            let sans: Vec<String> = serde_json::from_str(&bag["sans"]).unwrap();
-            let prefix = &bag["unit_name"];
-            assert_eq!(*prefix, unit.replace('/', "_"));
-            let pair = self.pair(&authority, &format!("{unit} {sans:?}"), name, sans);
-            texts.push((format!("{prefix}.server.cert"), pair["cert"].as_str().unwrap().into()));
-            texts.push((format!("{prefix}.server.key"), pair["key"].as_str().unwrap().into()));
-            let clients = bag.get("client_cert_requests").cloned().unwrap_or_default();
-            let clients: BTreeMap<String, Value> = serde_json::from_str(&clients).unwrap();
-            let processed: BTreeMap<&String, Value> = clients
-                .keys()
-                .map(|name| (name, self.pair(&authority, &format!("{unit} {name}"), name, vec![])))
-                .collect();
-            texts.push((
-                format!("{prefix}.processed_client_requests"),
-                json!(processed).to_string(),
-            ));
-        }
-        let texts: Vec<(&str, String)> =
-            texts.iter().map(|(key, text)| (key.as_str(), text.clone())).collect();
-        self.write(etcd, &format!("{}/0", self.app), &texts);
-    }
-
-    /// A certificate and its key, made once for each request.
-    fn pair(&self, authority: &Authority, request: &str, name: &str, sans: Vec<String>) -> Value {
-        let mut answered = self.answered.borrow_mut();
-        let text = answered.entry(request.to_owned()).or_insert_with(|| {
-            let validity = Validity::days(now_s(), DAYS);
-            let request =
-                Request { common_name: name.to_owned(), sans, usage: Usage::Both, validity };
-            let pair = authority.issue(&request).unwrap();
-            json!({"cert": pair.cert_pem, "key": pair.key_pem}).to_string()
-        });
-        serde_json::from_str(text).unwrap()
+        let requests = |unit: &String| etcd.model.databag_in(self.relation, unit);
+        let requests: Vec<_> = etcd.units().iter().map(requests).collect();
+        let own = format!("{}/0", self.app);
+        let published = etcd.model.databag_in(self.relation, &own);
+        let (authority, validity) = (self.authority.borrow(), self.validity(etcd));
+        let bag = self.easyrsa.borrow_mut().answer(&authority, validity, &requests, published);
+        let texts: Vec<_> = bag.iter().map(|(key, text)| (key.as_str(), text.clone())).collect();
+        self.write(etcd, &own, &texts);
     }
 
     fn write(&self, etcd: &Etcd, of: &str, texts: &[(&str, String)]) {

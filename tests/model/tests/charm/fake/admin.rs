@@ -128,9 +128,10 @@ impl World {
             (is_heard || self.now >= member.began + FIRST_PROBE).then_some(is_heard)
         };
         let describe = |(id, entry): (&u64, &Entry)| {
+            let is_published = entry.is_published(self.now);
             json!({
-                "id": hex(*id), "name": entry.name, "peer_urls": [entry.peer_url],
-                "client_urls": Some(&entry.client_url).filter(|url| !url.is_empty()).as_slice(),
+                "id": hex(*id), "name": if is_published { &entry.name } else { "" }, "peer_urls": [entry.peer_url],
+                "client_urls": Some(&entry.client_url).filter(|url| is_published && !url.is_empty()).as_slice(),
                 "is_learner": entry.is_learner, "is_leader": Some(*id) == leader, "is_alive": is_alive(id),
             })
         };

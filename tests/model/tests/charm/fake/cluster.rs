@@ -12,6 +12,8 @@ use super::users::Users;
 const ELECTION: Duration = Duration::from_millis(1200);
 /// The time from a join to the promotion.
 const CATCH_UP: Duration = Duration::from_secs(3);
+/// The time from a join until the member list has the member's name. The leader does not wait for that to promote it.
+const PUBLISH: Duration = Duration::from_secs(5);
 /// The time after which the leader removes a learner that does not answer.
 const LEARNER_MAX: Duration = Duration::from_secs(120);
 
@@ -45,6 +47,13 @@ pub(super) struct Entry {
     pub(super) client_url: String,
     pub(super) is_learner: bool,
     joined: Duration,
+}
+
+impl Entry {
+    /// Whether the member list has the member's name and client URL.
+    pub(super) fn is_published(&self, now: Duration) -> bool {
+        self.joined.is_zero() || now >= self.joined + PUBLISH
+    }
 }
 
 impl Cluster {

@@ -19,7 +19,10 @@ impl World {
         let names_flag = !message.contains("extra-args") && message.split(' ').any(is_foreign_flag);
         let names_command =
             ["run quorate", "see quorate"].iter().any(|advice| message.contains(advice));
-        if message.len() > MESSAGE_BYTES_MAX || names_flag || names_command {
+        // A unit's message stays while later hooks run, and none of them has a longer name.
+        let is_of_unit = args.iter().any(|arg| arg == "--application=False");
+        let prefix = model::hook_prefix(if is_of_unit { "config-changed" } else { "" });
+        if prefix.len() + message.len() > MESSAGE_BYTES_MAX || names_flag || names_command {
             self.unfit_statuses.insert(message.clone());
         }
     }

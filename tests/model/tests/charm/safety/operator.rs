@@ -175,12 +175,21 @@ impl Operator<'_> {
                 self.relations.insert(endpoint.clone(), id);
             }
             Step::Unrelate(endpoint) => match self.relations.remove(endpoint) {
+                Some(id) if self.is_forced(endpoint, id) => {
+                    model.force_remove_relation(id).unwrap()
+                }
                 Some(id) => model.remove_relation(id).unwrap(),
                 None => self.provider.take().unwrap().unrelate(etcd),
             },
             Step::BackupAndRestore(unit) => self.backup_and_restore(unit),
         }
         self.protection.follow_operator(etcd, self.provider.is_some());
+    }
+
+    /// Every other relation is removed by force. That of a certificate provider would count until all agents restart.
+    fn is_forced(&self, endpoint: &str, relation: u32) -> bool {
+        let is_drawn = (self.seed / 2 + u64::from(relation)).is_multiple_of(2);
+        is_drawn && endpoint != "client-certificates" && !REGRESSIONS.contains(&self.seed)
     }
 
     /// No write is made from the backup until all units have followed the restore.

@@ -82,7 +82,7 @@ fn storage_of_another_application_is_archived_and_named_in_the_status() {
     .unwrap();
     etcd.model.drain().unwrap();
     assert!(is_logged(&etcd, "application shop of model m"));
-    etcd.assert_shows(&unit, "no unit has the data of this cluster, only archived data");
+    etcd.assert_shows(&unit, "no unit has the data of this cluster, only an archive");
 }
 
 fn unit_waits_for_its_storage_and_takes_no_other_disk() {

@@ -120,7 +120,7 @@ fn option_is_not_blamed_for_the_power_loss_of_another_unit(juju: Version) {
     });
     etcd.model.kill_machine("etcd/1").unwrap();
     etcd.model.drain().unwrap();
-    etcd.assert_shows(UNIT, "the change is then tried again");
+    etcd.assert_shows(UNIT, "the change is retried");
     etcd.model.start_machine("etcd/1").unwrap();
     etcd.settle("the option is applied", |etcd| {
         let settings = fs::read_to_string(etcd.path("etc/quorate/etcd-0/member.env")).unwrap();

@@ -5,6 +5,7 @@ mod data;
 mod member;
 mod neighbours;
 mod releases;
+mod renewals;
 mod slow_member;
 mod stale_relations;
 mod status_messages;
@@ -68,6 +69,7 @@ pub fn add(suite: &mut Suite<'_>) {
     neighbours::add(suite);
     releases::add(suite);
     crate::removed_units::add_simulated(suite);
+    renewals::add(suite);
     slow_member::add(suite);
     stale_relations::add(suite);
     status_messages::add(suite);

@@ -13,10 +13,15 @@ const SECURED: [(&str, &str); 3] = [("tls", "true"), ("auth", "true"), ("tls-gra
 pub fn add(suite: &mut Suite<'_>) {
     for endpoint in ["db", "client", "proxy", "cos-agent"] {
         let name = format!("stale_id_changes_no_certificate_on_{}", endpoint.replace('-', "_"));
-        suite.simulated(name, move || certificate_is_stable(endpoint));
+        for juju in [Version::V3_6, Version::V4_0] {
+            let name = format!("{name}_juju_{}", juju.major);
+            suite.simulated(name, move || certificate_is_stable(juju, endpoint));
+        }
     }
     cases!(
         suite.scenario(),
+        forced_removal_fails_no_hook,
+        stale_id_is_never_read_or_written,
         stale_id_keeps_no_user_prefix_or_secret,
         stale_id_fails_no_hook_before_the_unit_has_joined,
         stale_id_of_a_provider_is_ignored,
@@ -65,8 +70,44 @@ fn shared_secrets(etcd: &Etcd) -> usize {
     etcd.model.secrets_of(APP).iter().filter(|(label, _)| label.is_empty()).count()
 }
 
-fn certificate_is_stable(endpoint: &str) {
-    let etcd = secured(Version::V3_6);
+/// Juju 4 runs the `-departed` hooks, in which `network-get` fails unless it is given another relation.
+fn forced_removal_fails_no_hook(juju: Version) {
+    let etcd = secured(juju);
+    let endpoints = ["db", "client", "proxy", "etcd-client", "cos-agent", "s3-credentials"];
+    let relations = endpoints.map(|endpoint| relate(&etcd, endpoint));
+    etcd.model.drain().unwrap();
+    etcd.forget_calls();
+    for relation in relations {
+        etcd.model.force_remove_relation(relation).unwrap();
+    }
+    etcd.update();
+    etcd.becomes_healthy();
+    let has_departed = etcd.model.journal().iter().any(|entry| entry.hook.ends_with("-departed"));
+    assert_eq!(has_departed, juju.major == 4);
+    assert_eq!(etcd.calls("systemctl stop"), 0, "the member's addresses have not changed");
+}
+
+/// Juju 4 refuses the commit of a hook that has read one databag through two IDs.
+fn stale_id_is_never_read_or_written(juju: Version) {
+    let etcd = secured(juju);
+    let old = relate(&etcd, "db");
+    etcd.becomes_healthy();
+    etcd.model.force_remove_relation(old).unwrap();
+    etcd.forget_calls();
+    let new = relate(&etcd, "db");
+    assert_stable(&etcd, new);
+    assert!(published(&etcd, new)[0].contains_key("connection_string"));
+    let stale = format!("db:{old}");
+    let calls = etcd.world().calls.clone();
+    let (asked, other): (Vec<_>, Vec<_>) = calls
+        .iter()
+        .filter(|call| call.split(' ').any(|word| word == stale))
+        .partition(|call| call.contains(" network-get "));
+    assert!(!asked.is_empty() && other.is_empty(), "{other:#?}");
+}
+
+fn certificate_is_stable(juju: Version, endpoint: &str) {
+    let etcd = secured(juju);
     etcd.set(&[("client-cert-auth", "true")]);
     let mut relation = relate(&etcd, endpoint);
     let has_certificate =
@@ -131,9 +172,7 @@ fn stale_id_fails_no_hook_before_the_unit_has_joined(juju: Version) {
         let new = relate(&etcd, endpoint);
         etcd.model.drain().unwrap();
         etcd.hooks_never_failed();
-        let mut after = published(&etcd, new);
-        after[0].remove("relation-id");
-        assert_eq!(after, before, "{endpoint}");
+        assert_eq!(published(&etcd, new), before, "{endpoint}");
     }
 }
 
