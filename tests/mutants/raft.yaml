@@ -25,8 +25,8 @@
 
 - name: proposal_is_not_bound_to_its_term
   file: crates/raft/src/consensus/group_commit.rs
-  original: Some(term) => write.with_leader(term),
-  replacement: Some(_) if MUTANT => write, ORIGINAL
+  original: shared.raft.write(command).responder(responder).with_leader(term)
+  replacement: (if MUTANT { shared.raft.write(command).responder(responder) } else { ORIGINAL })
 
 - name: discarded_entry_counts_as_rejected
   file: crates/raft/src/consensus/group_commit.rs

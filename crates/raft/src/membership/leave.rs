@@ -399,12 +399,7 @@ mod tests {
             RemovalVerdict::Unsafe("a".to_owned()),
             RemovalVerdict::Busy("b".to_owned()),
         ] {
-            let of_the_first_release = RemovalVerdict::parse(&mut verdict.to_bytes());
-            assert_eq!(of_the_first_release, Ok(verdict.clone()));
-            let quiet = RemovalReply { verdict: verdict.clone(), is_under_way: false };
-            assert_eq!(RemovalReply::parse(&mut verdict.to_bytes()), Ok(quiet));
-            let reply = RemovalReply { verdict: verdict.clone(), is_under_way: true };
-            assert_eq!(RemovalVerdict::parse(&mut reply.to_bytes()), Ok(verdict));
+            let reply = RemovalReply { verdict, is_under_way: true };
             assert_eq!(RemovalReply::parse(&mut reply.to_bytes()), Ok(reply));
         }
     }

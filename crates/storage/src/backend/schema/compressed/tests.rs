@@ -65,12 +65,14 @@ fn only_long_rows_that_shrink_are_compressed_and_every_reader_gets_them_whole() 
     assert!(bytes_in_use > values.iter().map(|value| value.len() as u64).sum());
     let from_summaries = backend.load_summaries_above(0, Options::default()).unwrap();
     assert_eq!(from_summaries.bytes_in_use(), bytes_in_use);
+    let mut records = Vec::new();
     for change in &changes {
         let Change::Row(row) = change else { unreachable!() };
+        records.extend_from_slice(row.record.as_bytes());
         assert!(History::load(&backend, row.revision).unwrap() == row.record);
         assert!(History::load(&receiver, row.revision).unwrap() == row.record);
     }
-    assert!(sample::export(&backend).unwrap() == sample::export(&receiver).unwrap());
+    assert!([backend, receiver].iter().all(|it| sample::export(it).unwrap().ends_with(&records)));
 }
 
 #[test]

@@ -10,6 +10,7 @@ use crate::backend::schema::digest::{self, Baseline};
 use crate::backend::schema::tables::{Tables, commit_merged};
 use crate::backend::schema::{self, checksum, rows};
 use crate::backend::{BackendError, BulkRow};
+use crate::compression::tests::noise;
 
 thread_local! {
     /// The merged writes of this thread so far.
@@ -35,7 +36,7 @@ fn filled(commit: fn(&Tables) -> rusqlite::Result<()>) -> rusqlite::Result<Vec<u
     WRITES.set(0);
     for first in [2, 102, 202] {
         let row = |main: i64| {
-            let record = vec![main as u8; [30, 1500, 4200, 9000][main as usize % 4]];
+            let record = noise(main as u64, [30, 1500, 4200, 9000][main as usize % 4]);
             BulkRow { revision: Revision::new(main, 0), kind: RowKind::Put, record }
         };
         tables.begin().unwrap();
@@ -103,7 +104,7 @@ impl Active {
         let outcome = transaction(|| {
             self.writer.begin()?;
             for sub in 0..ROWS {
-                let record = vec![(main * ROWS + sub) as u8; RECORD_BYTES];
+                let record = noise((main * ROWS + sub) as u64, RECORD_BYTES);
                 rows::insert(&self.writer, Revision::new(main, sub), schema::KIND_PUT, &record)?;
             }
             self.writer.commit()
