@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use api::{ETCD_VERSION, Error};
 use bytes::Bytes;
+use client::member_version;
 use health::{BackupShortage, Impairment, LargeIndex, LimitCounts};
 use raft::Condition;
 use serde::{Deserialize, Serialize};
@@ -136,7 +137,7 @@ impl ReportOutcome {
     /// The member's Quorate version as status shows it; `None` if the member did not respond.
     pub fn version(&self) -> Option<String> {
         match self {
-            Self::Received(report) => Some(report.version.clone()),
+            Self::Received(report) => Some(member_version::shown(&report.version)),
             Self::Unreachable => None,
         }
     }

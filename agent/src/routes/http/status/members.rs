@@ -4,6 +4,7 @@ use super::facts::{Facts, MemberFacts};
 use super::html::Html;
 use super::{page, words};
 use crate::member::status::report::{Report, ReportOutcome};
+use client::member_version;
 
 /// Renders the section with all members.
 pub fn section(page: &mut Html, facts: &Facts) {
@@ -72,7 +73,7 @@ fn report_details(page: &mut Html, member: &MemberFacts, report: &Report, now_s:
     if let Some(end) = report.certificate_ends_s {
         page.markup("<dt>Certificate</dt><dd>").text(page::until(end, now_s)).markup("</dd>");
     }
-    page.markup("<dt>Version</dt><dd>").text(&report.version);
+    page.markup("<dt>Version</dt><dd>").text(member_version::shown(&report.version));
     page.markup(", compatible with etcd ").text(&report.etcd_version).markup("</dd>");
 }
 
