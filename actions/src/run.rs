@@ -36,6 +36,7 @@ pub enum RunError {
 ///
 /// When the hook fails. A failed action is reported through Juju, unless a hook tool fails.
 pub fn run(unit: &Unit) -> Result<(), RunError> {
+    let _announcement = unit.tolerate(unit.watcher().announce_hook());
     let hook = &unit.environment.hook;
     let Hook::Action(name) = hook else {
         // Juju's log has levels, unlike standard error.

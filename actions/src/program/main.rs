@@ -1,12 +1,14 @@
 //! `quorate-charm hook NAME` and `quorate-charm action NAME`: the program that implements the charm's hooks and
 //! actions. Juju starts a launcher for each, which execs `quorate-charm launch PATH`. `quorate-charm release` fetches
-//! releases for the hooks and lets an operator manage them.
+//! releases for the hooks and lets an operator manage them. `quorate-charm watch` is the unit's watcher.
 
 use std::env;
+use std::path::Path;
 use std::process::ExitCode;
 use std::sync::Arc;
 
 use hooks::Unit;
+use hooks::machine::watcher::process::watch;
 use juju::Hook;
 use juju::process::Processes;
 
@@ -31,6 +33,14 @@ fn run(words: &[&str]) -> ExitCode {
             Err(error) => refuse(&error.to_string()),
         },
         ["action", name] => run_as(Hook::Action(name.to_owned())),
+        // After a refresh, systemd runs the new program with the previous charm's arguments.
+        ["watch", unit, charm, root] => match unit.parse() {
+            Ok(unit) => {
+                watch(&Processes, &unit, Path::new(charm), Path::new(root));
+                ExitCode::SUCCESS
+            }
+            Err(error) => refuse(&format!("watch: {error}")),
+        },
         _ => refuse(
             "expected `hook NAME` or `action NAME`; only Juju runs these: use `juju run` or `quorate-charm \
              release`",

@@ -12,9 +12,11 @@ use json_types::usage::UsageReport;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
+use super::host::Host;
 use super::unit::Unit;
 use crate::model::agent::AgentStatus;
 use crate::model::error::{AgentError, CommandError};
+use crate::model::paths::Paths;
 
 /// Exit code of `quorate admin` when nothing listens on the socket.
 const EXIT_NOT_LISTENING: i32 = 3;
@@ -217,23 +219,37 @@ impl Agent<'_> {
     }
 
     fn ask(&self, words: &[&str], time_max: Duration) -> Result<Value, AgentError> {
-        let mut command = Command::new(self.0.paths.bundled_agent());
-        command.env_clear().arg("admin").arg("--socket").arg(self.0.paths.admin_socket());
-        command.args(["--timeout-s", &time_max.as_secs().to_string()]).args(words);
-        let finished = self.0.host.output(command, time_max + SLACK)?;
-        let answer = || {
-            serde_json::from_str::<Value>(&finished.stdout).map_err(|error| {
-                AgentError::InvalidResponse(format!("{error}: {}", finished.reason()))
-            })
-        };
-        match finished.code {
-            Some(0) => answer(),
-            Some(EXIT_NOT_LISTENING) => Err(AgentError::NotResponding(finished.reason())),
-            _ if finished.stdout.trim().is_empty() => {
-                Err(AgentError::NoResponse(finished.reason()))
-            }
-            _ => Err(AgentError::Refused(parsed(answer()?)?)),
-        }
+        request(&*self.0.host, &self.0.paths, words, time_max)
+    }
+}
+
+/// Requests the status of the agent with `paths`, outside a hook.
+pub(super) fn request_status(
+    host: &(dyn Host + 'static),
+    paths: &Paths,
+) -> Result<AgentStatus, AgentError> {
+    parsed(request(host, paths, &["status"], REQUEST_TIMEOUT)?)
+}
+
+fn request(
+    host: &(dyn Host + 'static),
+    paths: &Paths,
+    words: &[&str],
+    time_max: Duration,
+) -> Result<Value, AgentError> {
+    let mut command = Command::new(paths.bundled_agent());
+    command.env_clear().arg("admin").arg("--socket").arg(paths.admin_socket());
+    command.args(["--timeout-s", &time_max.as_secs().to_string()]).args(words);
+    let finished = host.output(command, time_max + SLACK)?;
+    let answer = || {
+        serde_json::from_str::<Value>(&finished.stdout)
+            .map_err(|error| AgentError::InvalidResponse(format!("{error}: {}", finished.reason())))
+    };
+    match finished.code {
+        Some(0) => answer(),
+        Some(EXIT_NOT_LISTENING) => Err(AgentError::NotResponding(finished.reason())),
+        _ if finished.stdout.trim().is_empty() => Err(AgentError::NoResponse(finished.reason())),
+        _ => Err(AgentError::Refused(parsed(answer()?)?)),
     }
 }
 

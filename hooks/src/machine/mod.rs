@@ -13,6 +13,6 @@ pub(crate) mod secrets;
 pub mod service;
 mod state;
 mod status;
-pub(crate) mod timer;
 pub mod unit;
 mod version;
+pub mod watcher;

@@ -21,7 +21,8 @@ const RESTART: &str = "restart";
 const RESTARTS_MAX: u64 = 10;
 
 /// Requests for the lock that find no quorum show one outage only if they follow each other within this many seconds.
-const SERIES_PAUSE_MAX_S: u64 = 15;
+/// It allows for the pause before the next hook, and for hooks that are slow.
+const SERIES_PAUSE_MAX_S: u64 = 40;
 
 /// Whether this member may restart now.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -16,8 +16,9 @@ use crate::model::paths::{Paths, ROOT_VARIABLE};
 /// The first Juju version with reliable secrets.
 const SECRETS_SINCE: Version = Version::new(3, 0, 3);
 
-/// The environment variable that marks a hook which the unit's timer runs.
-pub(super) const TIMER_VARIABLE: &str = "QUORATE_TIMER";
+/// The environment variable that marks a hook which the unit's watcher runs. The timer of the previous release sets the
+/// same one, so either charm recognizes a command that was queued before a refresh.
+pub(super) const WATCHER_VARIABLE: &str = "QUORATE_TIMER";
 
 /// The unit that a hook or action runs for.
 #[derive(Debug, Clone)]
@@ -34,8 +35,8 @@ pub struct Unit {
     pub limits: Limits,
     /// The relations that this hook has listed.
     pub(crate) relations: RelationCache,
-    /// True if the unit's timer runs this hook, under the name `update-status`.
-    pub is_run_by_timer: bool,
+    /// True if the unit's watcher runs this hook, under the name `update-status`.
+    pub is_run_by_watcher: bool,
 }
 
 impl Unit {
@@ -47,7 +48,7 @@ impl Unit {
     pub fn new(variables: Vec<(OsString, OsString)>, host: Arc<dyn Host>) -> Result<Self, Error> {
         let root =
             variables.iter().find(|(name, _)| name == ROOT_VARIABLE).map(|(_, root)| root.clone());
-        let is_run_by_timer = variables.iter().any(|(name, _)| name == TIMER_VARIABLE);
+        let is_run_by_watcher = variables.iter().any(|(name, _)| name == WATCHER_VARIABLE);
         let environment = Environment::from_vars(variables)?;
         let paths = Paths::new(
             Paths::root_or_slash(root),
@@ -61,7 +62,7 @@ impl Unit {
             paths,
             limits: Limits::default(),
             relations: RelationCache::default(),
-            is_run_by_timer,
+            is_run_by_watcher,
         })
     }
 

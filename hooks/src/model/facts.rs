@@ -236,13 +236,14 @@ impl Facts {
         if self.hook == Hook::Stop || self.is_dying() {
             return Some(Leaving::Removed);
         }
-        if self.stored.leaving == Some(Leaving::Removed) {
+        let recorded = self.stored.leaving.or(self.stored.departure);
+        if recorded == Some(Leaving::Removed) {
             return Some(Leaving::Removed);
         }
         if self.is_data_storage_hook(StorageEvent::Attached) {
             return None;
         }
-        if self.stored.leaving == Some(Leaving::Storage) {
+        if recorded == Some(Leaving::Storage) {
             return Some(Leaving::Storage);
         }
         // Unless the data is known to be on the machine's own disk, it is, or would be, on the storage.

@@ -21,3 +21,4 @@ pub mod settings;
 pub mod status;
 pub mod stored_state;
 pub mod trial;
+pub(crate) mod watch;

@@ -39,12 +39,27 @@ impl Paths {
         &self.unit
     }
 
+    /// The machine's root directory.
+    pub fn root(&self) -> &Path {
+        &self.root
+    }
+
+    /// The directory into which Juju has unpacked this unit's charm.
+    pub fn charm(&self) -> &Path {
+        &self.charm
+    }
+
+    /// The file in which Juju records the URL of the unpacked charm.
+    pub fn charm_url(&self) -> PathBuf {
+        self.charm.join(".juju-charm")
+    }
+
     /// The agent bundled with the charm. Also used to run `quorate admin`.
     pub fn bundled_agent(&self) -> PathBuf {
         self.charm.join("bin/quorate")
     }
 
-    /// The charm's own program, which is also run as a subprocess to fetch releases.
+    /// The charm's own program, which also fetches releases and runs as the watcher.
     pub fn program(&self) -> PathBuf {
         self.charm.join("bin/quorate-charm")
     }
@@ -194,14 +209,14 @@ impl Paths {
         self.root.join("run").join(self.runtime_directory()).join("admin.sock")
     }
 
-    /// What the last reconcile left for the hook of the unit's timer.
-    pub fn timer_record(&self) -> PathBuf {
-        self.charm_state().join("timer.json")
+    /// Name of the watcher's transient service.
+    pub fn watcher_service(&self) -> String {
+        format!("quorate-{}-watcher.service", self.unit)
     }
 
-    /// The marker of a hook that is running or has failed.
-    pub fn unfinished_hook(&self) -> PathBuf {
-        self.charm_state().join("unfinished-hook")
+    /// What the last reconcile asked the watcher to wait for.
+    pub fn watch_record(&self) -> PathBuf {
+        self.charm_state().join("watch.json")
     }
 
     /// What the charm stores about this unit.

@@ -18,6 +18,9 @@ use super::status::ObservedFault;
 pub struct StoredState {
     /// The unit leaves or has left: nothing may start its service again.
     pub leaving: Option<Leaving>,
+    /// Why the unit began to leave, although its member may still run. If that hook fails, the watcher's hooks and actions
+    /// can run before its retry, and must not bring the member back.
+    pub departure: Option<Leaving>,
     /// The member's data directory. Chosen once, because data is never moved automatically.
     pub data_dir: Option<PathBuf>,
     /// True once that directory has this application's owner marker.
@@ -48,6 +51,8 @@ pub struct StoredState {
     pub rejected: Option<String>,
     /// Cached release ID of the bundled agent, so that the file is not hashed in every hook.
     pub carried: Option<Carried>,
+    /// Since when a live unit has run another revision of the charm, in Unix seconds.
+    pub other_charm_since_s: Option<u64>,
     /// Peer URLs seen earlier, used as seeds when the databag is empty.
     pub seeds: BTreeSet<String>,
     /// When each member was first seen without a unit, in Unix seconds, by member name. Without `goal-state`, this is

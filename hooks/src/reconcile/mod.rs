@@ -3,7 +3,7 @@
 //! A hook fails only on unexpected errors. Invalid options and members that are down are reported in the status.
 //!
 //! A hook never waits for another unit. Juju shows its writes to the others only when it ends, and they may need those
-//! writes. It publishes what it knows, sets a [`deadline`] and returns.
+//! writes. It publishes what it knows, tells the unit's watcher what to wait for, and returns.
 
 pub(crate) mod application_status;
 pub(crate) mod deadline;
@@ -19,13 +19,12 @@ use crate::features::access::{GrantLog, endpoints};
 use crate::features::member::removal;
 use crate::features::tls::{TlsOutcome, TlsSecrets, provider};
 use crate::machine::secrets::remove_revision;
-use crate::machine::timer::TimerRecord;
 use crate::machine::unit::Unit;
 use crate::model::error::Error;
 use crate::model::facts::Facts;
 use crate::model::plan::{MemberPlan, Outcome, Plan};
 use crate::model::status::MemberText;
-use deadline::{Deadline, Watch};
+use crate::model::watch::{MemberSummary, Watch};
 use gather::gather;
 use publish::publish;
 
@@ -39,6 +38,15 @@ const ROUNDS_MAX: u32 = 12;
 ///
 /// On unexpected failures, and on a Juju without leader election.
 pub fn reconcile(unit: &Unit) -> Result<(), Error> {
+    let watcher = unit.watcher();
+    if unit.is_run_by_watcher {
+        if !watcher.is_set()? {
+            return Ok(());
+        }
+    } else if unit.environment.hook != Hook::Remove {
+        // First, because the operator may skip a hook that fails. Without a watcher the unit still gets `update-status`.
+        unit.tolerate(watcher.start());
+    }
     // The bootstrap unit cannot be chosen without Juju's leader election.
     match unit.tools.is_leader() {
         Err(error) if error.is_not_supported() => return Err(Error::NoLeaderElection),
@@ -46,7 +54,7 @@ pub fn reconcile(unit: &Unit) -> Result<(), Error> {
     };
     match unit.environment.hook {
         Hook::Remove => {
-            unit.tolerate(unit.timer().uninstall());
+            unit.tolerate(watcher.remove());
             return removal::remove(unit);
         }
         // Nothing else is committed with the removal, so that no failure can make Juju repeat it.
@@ -57,69 +65,24 @@ pub fn reconcile(unit: &Unit) -> Result<(), Error> {
         }
         _ => {}
     }
-    let timer = unit.timer();
-    let last = timer.record()?;
-    if unit.is_run_by_timer && (last.is_none() || timer.is_suspended()) {
-        return Ok(());
-    }
-    let is_jujus_hook = !unit.is_run_by_timer && unit.environment.action.is_none();
-    if is_jujus_hook {
-        timer.suspend()?;
-    }
-    let (deadline, has_new_generation) = rounds(unit)?;
-    // After an event, changes are likely again soon.
-    let is_event = unit.environment.hook != Hook::UpdateStatus || unit.environment.action.is_some();
-    let watching_since_s = match last {
-        Some(last) if !is_event && !has_new_generation => last.watching_since_s,
-        _ => None,
-    };
-    if last.is_some() {
-        unit.tolerate(timer.stop());
-    }
-    if is_jujus_hook {
-        timer.resume()?;
-    }
-    set_timer(unit, deadline, watching_since_s)
+    Ok(watcher.set(rounds(unit)?)?)
 }
 
-/// Runs rounds until none can follow at once. Also returns true if the member was started with other settings.
-fn rounds(unit: &Unit) -> Result<(Deadline, bool), Error> {
+/// Runs rounds until none can follow at once, and returns what the next hook is needed for.
+fn rounds(unit: &Unit) -> Result<Watch, Error> {
     let (mut secrets, mut grants) = (TlsSecrets::default(), GrantLog::default());
     let mut last = Round::default();
-    let mut has_new_generation = false;
     for _ in 0..ROUNDS_MAX {
         last = round(unit, &mut secrets, &mut grants)?;
-        has_new_generation |= last.has_new_generation;
         if !last.can_continue {
             break;
         }
     }
     secrets.save(unit, &last.tls)?;
     if last.can_continue {
-        last.deadline.watch = Watch::Transition;
+        last.watch.due_s = Some(unit.host.now().as_secs());
     }
-    Ok((last.deadline, has_new_generation))
-}
-
-/// Without a timer the unit still gets `update-status`, so a failure to start one does not fail the hook.
-fn set_timer(unit: &Unit, deadline: Deadline, watching_since_s: Option<u64>) -> Result<(), Error> {
-    let now_s = unit.host.now().as_secs();
-    let watching_since_s = match deadline.watch {
-        Watch::Nothing => None,
-        Watch::Problem | Watch::Transition => watching_since_s.or(Some(now_s)),
-    };
-    let watched_s = now_s.saturating_sub(watching_since_s.unwrap_or(now_s));
-    let delay_s = deadline.delay_s(now_s, watched_s);
-    // A timer's hook keeps the record, so that it can be repeated if Juju refuses its writes.
-    if delay_s.is_some() || unit.is_run_by_timer {
-        unit.timer().write_record(TimerRecord { watching_since_s })?;
-    } else {
-        unit.timer().delete_record()?;
-    }
-    if let Some(delay_s) = delay_s {
-        unit.tolerate(unit.timer().start(delay_s));
-    }
-    Ok(())
+    Ok(last.watch)
 }
 
 /// Gathers the facts for an action, and changes nothing.
@@ -140,8 +103,7 @@ pub fn decide(facts: &Facts) -> Plan {
 #[derive(Debug, Default)]
 struct Round {
     tls: TlsOutcome,
-    deadline: Deadline,
-    has_new_generation: bool,
+    watch: Watch,
     /// True if the state of TLS or authentication has advanced, so that another round can run at once: a Juju leader gets
     /// no hook for its own changes.
     can_continue: bool,
@@ -154,9 +116,14 @@ fn round(unit: &Unit, secrets: &mut TlsSecrets, grants: &mut GrantLog) -> Result
     let mut stored = unit.stored()?;
     let mut facts = gather(unit, &mut stored)?;
     if is_skipped(&facts) {
-        // Only `goal-state` would tell a timer's hook that the unit is dying.
-        let watch = if facts.goal.is_some() { Watch::Transition } else { Watch::Nothing };
-        return Ok(Round { deadline: Deadline { watch, due_s: None }, ..Round::default() });
+        // Without `goal-state`, the watcher's hook would not know that the unit is dying. Juju's next hooks tell it.
+        let delay_s = if facts.goal.is_some() { 0 } else { deadline::RETRY_S };
+        let watch = Watch { member: None, due_s: Some(facts.now_s + delay_s) };
+        return Ok(Round { watch, ..Round::default() });
+    }
+    if stored.departure != facts.leaving() {
+        stored.departure = facts.leaving();
+        unit.save(&stored)?;
     }
     // The member's settings depend on the certificates.
     let mut tls = tls::reconcile(unit, &facts, secrets)?;
@@ -190,6 +157,8 @@ fn round(unit: &Unit, secrets: &mut TlsSecrets, grants: &mut GrantLog) -> Result
     if !auth.is_changed {
         outcome.backups = backup::reconcile(unit, &facts, &outcome, &mut stored.backups)?;
     }
+    let other_charm =
+        release::charm_revision::compare(unit, &facts, outcome.agent.as_ref(), &mut stored)?;
     unit.save(&stored)?;
     let is_settled =
         outcome.problem.is_none() && outcome.pending.is_none() && outcome.waiting.is_none();
@@ -199,37 +168,33 @@ fn round(unit: &Unit, secrets: &mut TlsSecrets, grants: &mut GrantLog) -> Result
         monitoring::reconcile(unit, &facts, settings, &tls.state)?;
         outcome.problem = outcome.problem.take().or(endpoints::open_port(unit, port)?);
     }
+    outcome.problem = outcome.problem.take().or(other_charm);
     let shown = report::unit_status(&facts, &plan.member_plan, &outcome);
     let (shown, advice_due_s) = report::with_timely_advice(shown, &mut stored, facts.now_s);
     unit.save(&stored)?;
     publish(unit, &facts, &plan, &outcome, &tls, &shown)?;
     let has_tls_advanced = is_settled && tls.is_changed;
     let can_continue = outcome.settings.is_some() && (has_tls_advanced || auth.is_changed);
-    let mut deadline = next_deadline(&facts, &outcome, &tls, shown.0);
-    deadline.due_s = deadline.due_s.into_iter().chain(advice_due_s).min();
-    // Only requests in quick succession can show that the restart lock lacks a quorum for long enough.
-    if outcome.pending.is_some() && stored.restart_wait.no_quorum.is_some() {
-        deadline.due_s = Some(facts.now_s);
-    }
-    Ok(Round {
-        tls,
-        deadline,
-        has_new_generation: stored.running != facts.stored.running,
-        can_continue,
-    })
+    let must_retry = auth.must_retry
+        || tls.awaits_reload()
+        || deadline::needs_retry(&facts, &plan, &outcome, &stored);
+    let times_s = [
+        tls.due_s,
+        advice_due_s,
+        release::due_s(&stored, facts.now_s),
+        deadline::restart_due_s(&stored.restart_wait, &unit.limits, facts.now_s),
+        must_retry.then(|| unit.host.now().as_secs() + deadline::RETRY_S),
+    ];
+    Ok(Round { tls, watch: watch(&facts, &outcome, &times_s), can_continue })
 }
 
-fn next_deadline(facts: &Facts, outcome: &Outcome, tls: &TlsOutcome, status: Status) -> Deadline {
+fn watch(facts: &Facts, outcome: &Outcome, times_s: &[Option<u64>]) -> Watch {
     // Juju runs the remaining hooks of a leaving unit without a pause.
     if facts.leaving().is_some() {
-        return Deadline::default();
+        return Watch::default();
     }
-    let watch = if tls.awaits_reload() {
-        Watch::Transition
-    } else {
-        deadline::watch(facts, outcome, status)
-    };
-    Deadline { watch, due_s: tls.due_s }
+    let member = MemberSummary::of(outcome.agent.as_ref());
+    Watch { member: Some(member), due_s: times_s.iter().flatten().min().copied() }
 }
 
 /// True when a hook must change nothing, on a unit that is not known to be leaving.

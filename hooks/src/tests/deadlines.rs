@@ -1,89 +1,82 @@
-//! Tests of when a unit asks for its next hook.
+//! Tests of when a unit needs its next hook.
 
 use juju::Status;
 
-use super::fixture::{agent, member, set_bag};
-use crate::model::agent::State;
-use crate::model::facts::Facts;
+use super::fixture::{agent, member};
+use crate::model::agent::{AgentStatus, Alarm, State};
+use crate::model::facts::{Facts, ServiceState};
+use crate::model::limits::Limits;
 use crate::model::plan::Outcome;
-use crate::reconcile::deadline::{Deadline, Watch, watch};
+use crate::model::stored_state::{FailedRequests, RestartWait};
+use crate::model::watch::{MemberSummary, Readiness};
+use crate::reconcile::deadline::{needs_retry, restart_due_s};
 use crate::reconcile::report::unit_status;
 use crate::reconcile::{decide, peer_hooks};
 
-fn watched(facts: &Facts) -> Watch {
-    let outcome = Outcome { agent: facts.agent.clone(), ..Outcome::default() };
-    watch(facts, &outcome, unit_status(facts, &decide(facts).member_plan, &outcome).0)
+/// The summary of a healthy member of three after `change`.
+fn summary(change: fn(&mut AgentStatus)) -> MemberSummary {
+    let mut status = agent(1, &[0, 2]);
+    change(&mut status);
+    MemberSummary::of(Some(&status))
 }
 
 #[test]
-fn delay_is_the_earlier_of_the_pause_and_the_due_time() {
-    const NOW_S: u64 = 10_000;
-    for (watch, watched_s, due_in_s, delay_s) in [
-        (Watch::Nothing, 0, None, None),
-        (Watch::Nothing, 0, Some(90), Some(90)),
-        (Watch::Nothing, 0, Some(0), Some(1)),
-        (Watch::Nothing, 0, Some(3600), Some(300)),
-        (Watch::Nothing, 0, Some(86_400), None),
-        (Watch::Transition, 0, None, Some(1)),
-        (Watch::Transition, 80, None, Some(10)),
-        (Watch::Transition, 80, Some(4), Some(4)),
-        (Watch::Problem, 80, Some(90), Some(80)),
-        (Watch::Problem, 86_400, Some(86_400), Some(300)),
-    ] {
-        let deadline = Deadline { watch, due_s: due_in_s.map(|in_s| NOW_S + in_s) };
-        assert_eq!(deadline.delay_s(NOW_S, watched_s), delay_s, "{deadline:?} {watched_s}");
+fn writes_and_elections_are_no_news() {
+    let busy = summary(|status| {
+        (status.revision, status.term, status.in_use_bytes) = (900, 9, 4096);
+        (status.is_leader, status.leader) = (!status.is_leader, Some("2".to_owned()));
+        (status.members[0].is_leader, status.members[0].is_alive) = (true, None);
+    });
+    assert_eq!((&busy, busy.readiness), (&summary(|_| {}), Readiness::Healthy));
+}
+
+#[test]
+fn changes_that_a_hook_acts_on_are_news() {
+    let changes: [fn(&mut AgentStatus); 8] = [
+        |status| status.state = State::Left,
+        |status| status.is_ready = false,
+        |status| status.began_s += 1,
+        |status| status.members[0].is_learner = true,
+        |status| status.members[0].is_alive = Some(false),
+        |status| status.members[0].client_urls.clear(),
+        |status| status.alarms.push(Alarm::default()),
+        |status| status.certificate_problems.push(String::new()),
+    ];
+    for (number, change) in changes.into_iter().enumerate() {
+        assert_ne!(summary(change), summary(|_| {}), "change {number}");
     }
 }
 
 #[test]
-fn member_is_watched_until_it_votes() {
-    for (state, is_learner, expected) in [
-        (State::Joining, false, Watch::Transition),
-        (State::Starting, false, Watch::Transition),
-        (State::Member, true, Watch::Transition),
-        (State::Member, false, Watch::Nothing),
+fn restart_is_due_again_only_after_an_attempt_in_this_round() {
+    let none = RestartWait::default();
+    let no_quorum = Some(FailedRequests { first_s: 90, last_s: 100 });
+    for (wait, due_s) in [
+        (RestartWait { refused_at_s: Some(100), ..none }, 130),
+        (RestartWait { no_quorum, ..none }, 110),
+        (RestartWait { postponed_since_s: Some(95), ..none }, 105),
     ] {
-        let mut facts = member(1, &[0]);
-        let agent = facts.agent.as_mut().unwrap();
-        (agent.state, agent.is_learner) = (state, is_learner);
-        assert_eq!(watched(&facts), expected, "{state:?}");
+        assert_eq!(restart_due_s(&wait, &Limits::default(), 100), Some(due_s));
+        assert_eq!(restart_due_s(&wait, &Limits::default(), 105), None);
     }
 }
 
 #[test]
-fn unreachable_voter_is_watched_as_a_problem() {
-    let mut facts = member(1, &[0, 2]);
-    let members = &mut facts.agent.as_mut().unwrap().members;
-    members.iter_mut().find(|one| one.name == "etcd-2").unwrap().is_alive = Some(false);
-    assert_eq!(watched(&facts), Watch::Problem);
-}
+fn only_obstacles_that_nothing_reports_need_a_retry() {
+    let is_retried = |facts: &Facts, outcome: Outcome| {
+        needs_retry(facts, &decide(facts), &outcome, &facts.stored)
+    };
+    let mut facts = member(0, &[1]);
+    let found = Outcome { agent: facts.agent.clone(), ..Outcome::default() };
+    assert!(!is_retried(
+        &facts,
+        Outcome { problem: Some("invalid option".into()), ..found.clone() }
+    ));
+    assert!(is_retried(&facts, Outcome { service: Some(ServiceState::Up), ..Outcome::default() }));
 
-#[test]
-fn member_list_is_watched_until_it_has_what_another_unit_published() {
-    let mut facts = member(1, &[0]);
-    let members = &mut facts.agent.as_mut().unwrap().members;
-    let other = members.iter_mut().find(|one| one.name == "etcd-0").unwrap();
-    other.peer_urls = vec!["http://old".to_owned()];
-    let id = other.id.clone();
-    for (id, url, expected) in [
-        (id.as_str(), "http://old", Watch::Nothing),
-        (id.as_str(), "http://new", Watch::Transition),
-        ("ff", "http://old", Watch::Transition),
-    ] {
-        set_bag(&mut facts, "etcd/0", &[("state", "member"), ("member-id", id), ("peer-url", url)]);
-        assert_eq!(watched(&facts), expected, "{id} {url}");
-    }
-}
-
-/// Other units learn of a removal before the unit has left the cluster.
-#[test]
-fn member_of_a_dying_unit_is_watched_until_it_has_left() {
-    let mut facts = member(1, &[0, 2]);
-    facts.goal.as_mut().unwrap().insert("etcd/2".parse().unwrap(), true);
-    facts.peer.as_mut().unwrap().units.remove(&"etcd/2".parse().unwrap());
-    assert_eq!(watched(&facts), Watch::Transition);
-    facts.agent = Some(agent(1, &[0]));
-    assert_eq!(watched(&facts), Watch::Nothing);
+    let orphaned = agent(0, &[1, 2]);
+    facts.agent = Some(orphaned.clone());
+    assert!(is_retried(&facts, Outcome { agent: Some(orphaned), ..found }));
 }
 
 /// Juju 4.0 runs no hook on the peers of a removed unit, so they learn of the removal from its databag.

@@ -1,5 +1,6 @@
 //! The model's simulated clock, which advances only on request.
 
+use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use crate::random::Random;
@@ -29,6 +30,12 @@ impl Clock {
 
     pub(crate) fn pass(&mut self, time: Duration) {
         self.now += time;
+    }
+
+    /// Draws how long a hook takes.
+    pub(crate) fn hook_time(&mut self, range: &RangeInclusive<Duration>) -> Duration {
+        let per_cent = u32::try_from(self.random.next() % 101).expect("at most 100");
+        *range.start() + (*range.end() - *range.start()) * per_cent / 100
     }
 
     /// The time of a unit's next update-status, for an interval that starts now.

@@ -12,6 +12,7 @@ mod shrink;
 mod time;
 
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
@@ -38,6 +39,8 @@ const RETRIES_MAX: u32 = 8;
 const SEED: u64 = 1;
 /// The default hook timeout. Real Juju has none.
 const HOOK_LIMIT: Duration = Duration::from_secs(300);
+/// How long a hook takes on a machine that is not busy.
+const HOOK_TIME: Duration = Duration::from_secs(1);
 /// The machine number of a consumer's unit, which has no machine.
 pub(crate) const NO_MACHINE: u32 = u32::MAX;
 
@@ -62,6 +65,8 @@ pub struct Options {
     pub retries_max: u32,
     /// A hook that runs longer is killed and counts as failed.
     pub hook_limit: Duration,
+    /// How long an ordinary hook takes on simulated time, apart from its waits. Drawn for each hook.
+    pub hook_time: RangeInclusive<Duration>,
     /// The directory of this package's executables. Default: next to the running executable.
     pub programs: Option<PathBuf>,
     /// The model's directory. Default: a temporary directory that is removed with the model. Keep the path short: Unix
@@ -82,6 +87,7 @@ impl Default for Options {
             dead_leader_lease: Duration::ZERO,
             retries_max: RETRIES_MAX,
             hook_limit: HOOK_LIMIT,
+            hook_time: HOOK_TIME..=HOOK_TIME,
             programs: None,
             dir: None,
             simulation: None,
@@ -145,12 +151,19 @@ impl Model {
         for tool in crate::system::TOOLS {
             link(&programs.join("system-tool"), &dir.join("bin").join(tool))?;
         }
+        link(&programs.join("system-tool"), &dir.join("bin").join(options.juju.exec_program()))?;
         let state = Arc::new(Mutex::new(State {
             juju: options.juju,
             random: Random::new(options.seed),
             clock: Clock::new(options.seed, options.update_status_every),
             dead_leader_lease: options.dead_leader_lease,
             timers: Timers::new(options.simulation.is_some()),
+            transients: Default::default(),
+            commands: Default::default(),
+            stopped_agents: Default::default(),
+            is_controller_down: false,
+            queued_actions: Vec::new(),
+            outcomes: BTreeMap::new(),
             model_uuid: format!("00000000-0000-4000-8000-{:012x}", options.seed & 0xffff_ffff_ffff),
             remote_apps: Default::default(),
             apps: BTreeMap::new(),
@@ -175,6 +188,7 @@ impl Model {
         let runner = Arc::new(Runner {
             dir,
             hook_limit: options.hook_limit,
+            hook_time: options.hook_time.clone(),
             simulation: options.simulation.clone(),
         });
         Ok(Self {

@@ -1,7 +1,9 @@
 //! Runs one hook or action as the unit agent does: one process with a clean environment.
 
+use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::ErrorKind;
+use std::ops::RangeInclusive;
 use std::os::unix::process::ExitStatusExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
@@ -11,11 +13,12 @@ use std::time::{Duration, Instant};
 use crate::commit::flush;
 use crate::context::{ActionRun, Context};
 use crate::journal::{End, Entry};
-use crate::server::{AGENT_RESTART, POWER_LOSS, lock};
+use crate::model::Outcome;
+use crate::server::{AGENT_RESTART, POWER_LOSS, failure, lock};
 use crate::simulation::{Pause, SimulatedHook, Simulation};
-use crate::state::{State, app_of, dashed};
-use crate::timers;
+use crate::state::{Bag, State, app_of, dashed};
 use crate::uniter::{Call, Kind, begin, complete, restart_agent};
+use crate::wire::Answer;
 
 /// The Juju agent's own PATH.
 pub(crate) const SYSTEM_PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
@@ -31,6 +34,7 @@ pub(crate) const MODEL_NAME: &str = "stand-in";
 pub(crate) struct Runner {
     pub dir: PathBuf,
     pub hook_limit: Duration,
+    pub hook_time: RangeInclusive<Duration>,
     pub simulation: Option<Arc<dyn Simulation>>,
 }
 
@@ -46,10 +50,58 @@ pub(crate) struct RunResult {
     pub action: Option<ActionRun>,
 }
 
+impl RunResult {
+    /// What `juju run` reports for this run of `action`.
+    pub(crate) fn outcome(self, action: &str) -> Outcome {
+        let run = self.action.unwrap_or_default();
+        let message = match (&run.failure, self.entry.end) {
+            (Some(failure), _) => failure.clone(),
+            (None, End::Done) => String::new(),
+            (None, End::Missing) => {
+                format!("action \"{action}\" not implemented on unit \"{}\"", self.entry.unit)
+            }
+            (None, End::Failed(why) | End::Refused(why)) => why,
+        };
+        let status =
+            if message.is_empty() && run.failure.is_none() { "completed" } else { "failed" };
+        Outcome {
+            status: status.into(),
+            results: run.results,
+            message,
+            log: run.log,
+            stdout: self.stdout,
+            stderr: self.stderr,
+            return_code: self.code,
+        }
+    }
+}
+
 impl Runner {
     /// Where the agent has unpacked a unit's charm.
     pub(crate) fn charm_dir(root: &Path, unit: &str) -> PathBuf {
         root.join("var/lib/juju/agents").join(format!("unit-{}", dashed(unit))).join("charm")
+    }
+
+    /// Runs what the unit's agent has chosen: a hook, a command or the oldest queued action.
+    pub(crate) fn run_next(
+        &self,
+        state: &Arc<Mutex<State>>,
+        unit: &str,
+        call: &Call,
+        pause: Option<Pause>,
+    ) {
+        if !matches!(call.kind, Kind::Action(_)) {
+            self.run(state, unit, call, None, pause);
+            return;
+        }
+        let oldest = {
+            let queue = &mut lock(state).queued_actions;
+            queue.extract_if(.., |action| action.unit == unit).next()
+        };
+        let run = oldest.expect("the agent chooses only queued actions").run;
+        let id = run.id;
+        let outcome = self.run(state, unit, call, Some(run), pause).outcome(&call.hook);
+        lock(state).outcomes.insert(id, outcome);
     }
 
     /// Runs a hook to completion and records the result. With `pause`, it runs in this process.
@@ -66,9 +118,16 @@ impl Runner {
         let (mut stdout, mut stderr) = (String::new(), String::new());
         let ended = command.map(|command| match self.simulation.as_ref().zip(pause) {
             Some((simulation, pause)) => {
+                let hook_time = lock(state).clock.hook_time(&self.hook_time);
                 let code;
-                (code, stderr) =
-                    SimulatedHook::run(simulation, state, &command?, pause, self.hook_limit);
+                (code, stderr) = SimulatedHook::run(
+                    simulation,
+                    state,
+                    &command?,
+                    pause,
+                    hook_time,
+                    self.hook_limit,
+                );
                 Ok(ExitStatus::from_raw(
                     code.map_or(rustix::process::Signal::KILL.as_raw(), |code| code << 8),
                 ))
@@ -89,10 +148,10 @@ impl Runner {
             entry.departing = departing(state, unit, other);
         }
         entry.output = format!("{stdout}{stderr}");
+        keep_databags(state, &context);
         let must_reboot = context.must_reboot;
         let action = context.action.take();
-        let has_lost_power = context.killed.as_deref() == Some(POWER_LOSS);
-        let has_lost_agent = has_lost_power || context.killed.as_deref() == Some(AGENT_RESTART);
+        let has_lost_agent = matches!(context.killed.as_deref(), Some(POWER_LOSS | AGENT_RESTART));
         // Juju commits what a command wrote, whatever its exit code.
         let is_command = matches!(call.kind, Kind::Exec(_));
         let is_committed = entry.end == End::Done || (is_command && !has_lost_agent);
@@ -103,8 +162,10 @@ impl Runner {
             fault.unit != unit || fault.hook.as_ref().is_some_and(|hook| *hook != call.hook)
         });
         match &call.kind {
-            Kind::Exec(_) if entry.end == End::Done || has_lost_power => {}
-            Kind::Exec(job) => timers::fail(state, job),
+            Kind::Exec(command) if entry.end == End::Done => {
+                state.commands.finish(command, Answer::printing(stdout.clone()));
+            }
+            Kind::Exec(command) => state.commands.finish(command, failure(&entry.to_string())),
             Kind::Action(_) => {}
             _ => settle(state, unit, call, seen, &entry.end),
         }
@@ -135,7 +196,7 @@ impl Runner {
         state.counters.context += 1;
         let id = format!("{unit}-{}-{}", call.hook, state.counters.context);
         let seen = seen_version(&state, call);
-        begin(&mut state, unit);
+        begin(&mut state, unit, &call.kind);
         let root = state.machine_of(unit).map(|machine| machine.root.clone()).unwrap_or_default();
         let charm = Self::charm_dir(&root, unit);
         if (!charm.exists() || call.kind == Kind::Upgrade)
@@ -153,10 +214,10 @@ impl Runner {
         let dispatch = charm.join("dispatch");
         let program = if dispatch.exists() { dispatch } else { file };
         let mut command = match &call.kind {
-            Kind::Exec(job) => {
-                timers::begin(&mut state, job);
+            Kind::Exec(queued) => {
+                state.commands.begin(queued);
                 let mut shell = Command::new("/bin/bash");
-                shell.args(["-c", &job.script]);
+                shell.args(["-c", &queued.script]);
                 Some(shell)
             }
             _ => program.exists().then(|| Command::new(&program)),
@@ -169,6 +230,7 @@ impl Runner {
             state.units.get(unit).is_some_and(|unit| unit.life == crate::state::Lifecycle::Dying);
         let context = Context {
             is_dying,
+            cache: cached_databags(&state, unit),
             is_leader: state.is_leader(unit),
             ..Context::new(unit, call.clone(), action)
         };
@@ -295,12 +357,37 @@ impl Runner {
     }
 }
 
+/// The databags that a hook reads from its agent's cache instead of the controller.
+fn cached_databags(state: &State, unit: &str) -> BTreeMap<(u32, String), Bag> {
+    let mut cached = BTreeMap::new();
+    for (id, scope) in state.units.get(unit).into_iter().flat_map(|unit| &unit.scopes) {
+        cached.extend(scope.cache.iter().map(|(member, bag)| ((*id, member.clone()), bag.clone())));
+    }
+    cached
+}
+
+/// Adds the databags of relation members that a hook has read to the cache of its agent, unless the agent has died.
+fn keep_databags(state: &mut State, context: &Context) {
+    let Some(unit) = state.units.get_mut(&context.unit) else { return };
+    if matches!(context.killed.as_deref(), Some(POWER_LOSS | AGENT_RESTART)) {
+        return;
+    }
+    for ((id, entity), bag) in &context.cache {
+        if let Some(scope) = unit.scopes.get_mut(id)
+            && scope.members.contains_key(entity)
+        {
+            scope.cache.insert(entity.clone(), bag.clone());
+        }
+    }
+}
+
 /// Unpacks the application's charm for a unit.
 fn install_charm(state: &mut State, unit: &str, charm: &Path) -> crate::error::Result<()> {
     let app = state.app(app_of(unit))?;
     let revision = app.charm_revision;
-    if let Some(source) = app.charm.as_ref().map(|charm| charm.dir.clone()) {
-        crate::unpack::deploy(&source, charm)?;
+    if let Some(source) = &app.charm {
+        let url = format!("local:{}-{}", source.name, app.url_revision);
+        crate::unpack::deploy(&source.dir, charm, &url)?;
     }
     state.unit_mut(unit)?.charm_revision = revision;
     Ok(())
@@ -407,6 +494,8 @@ pub(crate) fn reboot(state: &mut State, number: u32) -> crate::error::Result<()>
         machine.power_on()?;
     }
     state.timers.clear(number);
+    state.transients.clear(number);
+    state.stopped_agents.remove(&number);
     let there = |(name, unit): (&String, &crate::state::Unit)| {
         (unit.machine == number).then(|| name.clone())
     };

@@ -4,15 +4,20 @@ use std::io::{BufRead, BufReader, Write};
 use std::os::unix::net::{UnixListener, UnixStream};
 use std::path::Path;
 use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
 use crate::error::{ErrorContext, Result};
 use crate::journal::FaultKind;
 use crate::state::{State, app_of};
+use crate::uniter::exec;
 use crate::wire::{Answer, Request};
 use crate::{timers, tools};
 
 /// The name prefix with which simulated system tools report a call.
 pub(crate) const SYSTEM_TOOL: &str = "system:";
+
+/// Poll interval of a `juju-exec` that waits for its command.
+const EXEC_POLL: Duration = Duration::from_millis(10);
 
 /// Why a hook failed whose machine was switched off.
 pub(crate) const POWER_LOSS: &str = "the machine lost power";
@@ -69,10 +74,30 @@ fn serve(stream: &UnixStream, state: &Mutex<State>) {
         return;
     }
     let Ok(request) = serde_json::from_str::<Request>(&line) else { return };
-    let Some(answer) = answer(&mut lock(state), &request) else { return };
+    let answer = if request.tool == exec::EXEC_HOOK {
+        run_command(state, &request.args)
+    } else {
+        answer(&mut lock(state), &request)
+    };
+    let Some(answer) = answer else { return };
     let mut writer = stream;
     // A tool that was killed meanwhile needs no answer.
     let _ = serde_json::to_string(&answer).map(|line| writeln!(writer, "{line}"));
+}
+
+/// Serves `juju-exec UNIT SCRIPT`, which waits until the script has run. `None` if the model is closed first.
+fn run_command(state: &Mutex<State>, args: &[String]) -> Option<Answer> {
+    let [unit, script] = args else {
+        return Some(failure("the simulator runs only `juju-exec UNIT SCRIPT`"));
+    };
+    let id = exec::submit(&mut lock(state), unit, script);
+    while !lock(state).is_closed {
+        if let Some(result) = lock(state).commands.take_result(id) {
+            return Some(result);
+        }
+        std::thread::sleep(EXEC_POLL);
+    }
+    None
 }
 
 /// Locks the state, ignoring poisoning: every update leaves it consistent.
@@ -114,6 +139,10 @@ pub(crate) fn answer(state: &mut State, request: &Request) -> Option<Answer> {
 /// The model's part in a call of a system tool: it keeps the timers.
 fn system_call(state: &mut State, unit: &str, tool: &str, args: &[String]) -> Answer {
     match tool {
+        "systemd-run" if !timers::is_timer_call(tool, args) => {
+            state.transients.is_used = true;
+            Answer::default()
+        }
         "systemd-run" => match timers::systemd_run(state, unit, args) {
             Ok(()) => Answer::default(),
             Err(why) => failure(&why),

@@ -3,6 +3,8 @@
 //! Each hook has a thread, but only one thread runs at a time: a hook runs until it sleeps, and the model resumes the
 //! sleeping hooks in the order of their wake-up times. The seed alone therefore decides how hooks interleave.
 
+pub(crate) mod transient;
+
 use std::ffi::OsString;
 use std::fmt::Debug;
 use std::net::Ipv4Addr;
@@ -18,9 +20,12 @@ use crate::server::{self, SYSTEM_TOOL, lock};
 use crate::state::State;
 use crate::wire::{Answer, Request};
 use crate::{system, timers};
+pub use transient::SimulatedService;
 
-/// The simulated duration of one call of a program.
-const CALL_TIME: Duration = Duration::from_millis(20);
+/// One call of a program takes this fraction of a hook's time. An ordinary hook makes about half as many calls.
+const CALL_DIVISOR: u32 = 80;
+/// Juju's commit, which follows the hook's process, takes this fraction of the hook's time.
+const COMMIT_DIVISOR: u32 = 2;
 /// A hook lets other hooks, faults and the operator act after this much of its own work.
 const SLICE: Duration = Duration::from_millis(300);
 
@@ -28,6 +33,9 @@ const SLICE: Duration = Duration::from_millis(300);
 pub trait Simulation: Debug + Send + Sync {
     /// Runs a hook or action. An error is its standard error, with exit code 1.
     fn run_hook(&self, hook: Arc<SimulatedHook>) -> Result<(), String>;
+
+    /// Runs the program of a transient service, and returns its exit code.
+    fn run_service(&self, service: Arc<SimulatedService>) -> u8;
 
     /// Runs `systemctl` on a machine.
     fn systemctl(&self, root: &Path, args: &[String]) -> Answer;
@@ -49,26 +57,29 @@ pub struct SimulatedHook {
     pub variables: Vec<(OsString, OsString)>,
     /// The root directory of its machine.
     pub root: PathBuf,
+    machine: u32,
     context: String,
     state: Arc<Mutex<State>>,
     simulation: Arc<dyn Simulation>,
     pause: Pause,
     /// The time that calls have taken since the last sleep.
     worked: Mutex<Duration>,
+    call_time: Duration,
     deadline: Duration,
 }
 
-/// The payload with which a killed hook unwinds.
-struct Killed;
+/// The payload with which a killed hook or service unwinds.
+pub(crate) struct Killed;
 
 impl SimulatedHook {
     /// Runs the hook with the environment of `command`. Returns its exit code, unless it was killed, and its standard
-    /// error.
+    /// error. An ordinary hook takes `hook_time`.
     pub(crate) fn run(
         simulation: &Arc<dyn Simulation>,
         state: &Arc<Mutex<State>>,
         command: &Command,
         pause: Pause,
+        hook_time: Duration,
         time_max: Duration,
     ) -> (Option<i32>, String) {
         let mut variables: Vec<(OsString, OsString)> = command
@@ -84,18 +95,20 @@ impl SimulatedHook {
         };
         let hook = Arc::new(Self {
             root: variable("QUORATE_CHARM_ROOT").into(),
+            machine: variable("JUJU_MACHINE_ID").to_string_lossy().parse().expect("a number"),
             context: variable("JUJU_CONTEXT_ID").to_string_lossy().into_owned(),
             variables,
             state: state.clone(),
             simulation: simulation.clone(),
             pause,
             worked: Mutex::default(),
+            call_time: hook_time / CALL_DIVISOR,
             deadline: lock(state).clock.now() + time_max,
         });
         let ended = catch_unwind(AssertUnwindSafe(|| {
             let result = simulation.run_hook(hook.clone());
             // Anything can happen between the hook's last call and its commit.
-            hook.sleep(SLICE);
+            hook.sleep(hook_time / COMMIT_DIVISOR);
             result
         }));
         match ended {
@@ -129,7 +142,7 @@ impl SimulatedHook {
 
     /// Begins the call of a program, and runs it if it is a hook tool or one of the model's system tools.
     pub fn call(&self, program: &str, args: &[String], stdin: Option<String>) -> Option<Answer> {
-        *locked(&self.worked) += CALL_TIME;
+        *locked(&self.worked) += self.call_time;
         if *locked(&self.worked) >= SLICE {
             self.sleep(Duration::ZERO);
         }
@@ -148,7 +161,14 @@ impl SimulatedHook {
         let answer = answer.unwrap_or_else(|| resume_unwind(Box::new(Killed)));
         Some(match program {
             _ if timers::is_timer_call(program, args) => answer,
-            "systemctl" => self.simulation.systemctl(&self.root, args),
+            "systemd-run" => match lock(&self.state).transients.start(self.machine, args) {
+                Ok(()) => Answer::default(),
+                Err(error) => server::failure(&error),
+            },
+            "systemctl" => {
+                let transient = lock(&self.state).transients.systemctl(self.machine, args);
+                transient.unwrap_or_else(|| self.simulation.systemctl(&self.root, args))
+            }
             _ if is_system => match system::apply_files(&self.root, program, args) {
                 Ok(()) => Answer::default(),
                 Err(error) => server::failure(&error.to_string()),
@@ -167,12 +187,12 @@ pub(crate) struct Pause {
 
 impl Pause {
     /// Blocks until the clock reads `time`. Returns false if the model was closed.
-    fn until(&self, time: Duration) -> bool {
+    pub(crate) fn until(&self, time: Duration) -> bool {
         self.wake_at.send(time).is_ok() && locked(&self.resumed).recv().is_ok()
     }
 }
 
-/// The hooks that sleep.
+/// The hooks and services that sleep.
 #[derive(Debug, Default)]
 pub(crate) struct Scheduler(Mutex<Vec<(Duration, Sleeper)>>);
 
@@ -218,7 +238,7 @@ impl Scheduler {
         false
     }
 
-    /// Ends all hooks.
+    /// Ends all hooks and services.
     pub(crate) fn close(&self) {
         for (_, Sleeper { resume, thread, .. }) in std::mem::take(&mut *locked(&self.0)) {
             drop(resume);

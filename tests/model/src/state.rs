@@ -8,13 +8,16 @@ use serde_json::Value;
 
 use crate::charm::{Charm, Role};
 use crate::clock::Clock;
-use crate::context::{Context, SecretChange};
+use crate::context::{ActionRun, Context, SecretChange};
 use crate::error::{Error, Result};
 use crate::journal::{Entry, Fault};
 use crate::machine::Machine;
+use crate::model::Outcome;
 use crate::random::Random;
+use crate::simulation::transient::Transients;
 use crate::storage::Storage;
 use crate::timers::Timers;
+use crate::uniter::exec::Commands;
 use crate::version::Version;
 
 /// Keys and values of a databag, a config, a secret.
@@ -44,6 +47,15 @@ pub(crate) struct State {
     /// How long a leader whose machine is down keeps its lease.
     pub dead_leader_lease: Duration,
     pub timers: Timers,
+    pub transients: Transients,
+    pub commands: Commands,
+    /// The machines whose agent the operator has stopped.
+    pub stopped_agents: BTreeSet<u32>,
+    pub is_controller_down: bool,
+    /// The actions that wait for their unit's agent, oldest first.
+    pub queued_actions: Vec<QueuedAction>,
+    /// The outcomes of the actions that were queued, by action ID.
+    pub outcomes: BTreeMap<u32, Outcome>,
     pub model_uuid: String,
     /// Applications in a second model, which consume offers of this one.
     pub remote_apps: BTreeSet<String>,
@@ -70,6 +82,14 @@ pub(crate) struct State {
     pub is_closed: bool,
 }
 
+/// An action that has not started yet.
+#[derive(Debug)]
+pub(crate) struct QueuedAction {
+    pub unit: String,
+    pub name: String,
+    pub run: ActionRun,
+}
+
 /// Counters for IDs, which are never reused.
 #[derive(Debug, Default)]
 pub(crate) struct Counters {
@@ -85,7 +105,10 @@ pub(crate) struct Counters {
 pub(crate) struct App {
     /// None: a consumer, which runs no hooks.
     pub charm: Option<Charm>,
+    /// Counts up with everything that triggers upgrade-charm: a refresh, or a new resource.
     pub charm_revision: u32,
+    /// The revision in the charm's URL, which only a refresh changes.
+    pub url_revision: u32,
     /// Options set by the operator.
     pub config: BTreeMap<String, Value>,
     /// Values that were reset without triggering config-changed.
@@ -164,6 +187,8 @@ pub(crate) struct Scope {
     /// Departed units that the agent discovered on restart, in Juju versions that send no notification, or when their
     /// relation was removed by force.
     pub found_gone: BTreeSet<String>,
+    /// The members' databags as the agent first read them. Only a relation hook for that member discards its entry.
+    pub cache: BTreeMap<String, Bag>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -313,6 +338,18 @@ impl State {
 
     pub(crate) fn machine_of(&self, unit: &str) -> Option<&Machine> {
         self.machines.get(&self.units.get(unit)?.machine)
+    }
+
+    /// True if the unit's machine is up and its agent is not stopped.
+    pub(crate) fn is_agent_running(&self, unit: &str) -> bool {
+        let is_stopped = |unit: &Unit| self.stopped_agents.contains(&unit.machine);
+        self.machine_of(unit).is_some_and(|machine| machine.is_up)
+            && !self.units.get(unit).is_some_and(is_stopped)
+    }
+
+    /// True if the unit's agent runs and reaches the controller.
+    pub(crate) fn has_agent(&self, unit: &str) -> bool {
+        !self.is_controller_down && self.is_agent_running(unit)
     }
 
     /// Names of an application's units, by number.

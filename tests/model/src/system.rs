@@ -7,7 +7,9 @@ use std::process::ExitCode;
 use crate::error::{Error, ErrorContext, Result};
 use crate::init::control;
 use crate::server::{SYSTEM_TOOL, failure};
+use crate::simulation::transient::Transient;
 use crate::timers::is_timer_call;
+use crate::uniter::exec::EXEC_HOOK;
 use crate::wire::{Answer, Request, call};
 
 /// Names on the hooks' PATH.
@@ -20,10 +22,12 @@ pub fn system_tool() -> ExitCode {
     let called = args.next().unwrap_or_default();
     let tool = called.rsplit('/').next().unwrap_or_default().to_owned();
     let args: Vec<String> = args.collect();
+    if ["juju-exec", "juju-run"].contains(&tool.as_str()) {
+        return exit_with(&juju_exec(args));
+    }
     let answer = announce(&tool, &args);
     if is_timer_call(&tool, &args) {
-        eprint!("{}", answer.stderr);
-        return ExitCode::from(answer.code);
+        return exit_with(&answer);
     }
     let Some(root) = std::env::var_os("QUORATE_CHARM_ROOT").map(PathBuf::from) else {
         eprintln!(
@@ -33,6 +37,9 @@ pub fn system_tool() -> ExitCode {
     };
     if tool == "systemctl" {
         return systemctl(&root, &args);
+    }
+    if tool == "systemd-run" {
+        return systemd_run(&root, &args);
     }
     match apply_files(&root, &tool, &args) {
         Ok(()) => ExitCode::SUCCESS,
@@ -70,13 +77,37 @@ fn announce(tool: &str, args: &[String]) -> Answer {
     call(&socket, &request).unwrap_or_else(|_| std::process::exit(1))
 }
 
+/// Runs a command in a unit's hook context, and waits for it.
+fn juju_exec(args: Vec<String>) -> Answer {
+    if std::env::var_os("JUJU_CONTEXT_ID").is_some() {
+        return failure("juju-exec cannot be called from within a hook");
+    }
+    let socket = std::env::var("JUJU_AGENT_SOCKET_ADDRESS").unwrap_or_default();
+    let (context, dir) = (String::new(), String::new());
+    let request = Request { context, dir, tool: EXEC_HOOK.into(), args, stdin: None };
+    call(&socket, &request).unwrap_or_else(|error| failure(&format!("{socket}: {error}")))
+}
+
+fn exit_with(answer: &Answer) -> ExitCode {
+    print!("{}", answer.stdout);
+    eprint!("{}", answer.stderr);
+    ExitCode::from(answer.code)
+}
+
+/// Hands a transient service to the machine's init.
+fn systemd_run(root: &Path, args: &[String]) -> ExitCode {
+    let socket = PathBuf::from(std::env::var_os("JUJU_AGENT_SOCKET_ADDRESS").unwrap_or_default());
+    match Transient::parse(args) {
+        Ok(service) => {
+            systemctl(root, &["run".into(), service.name.clone(), service.unit_file(&socket)])
+        }
+        Err(error) => exit_with(&failure(&error)),
+    }
+}
+
 fn systemctl(root: &Path, args: &[String]) -> ExitCode {
     match control::ask(root, args) {
-        Ok(answer) => {
-            print!("{}", answer.stdout);
-            eprint!("{}", answer.stderr);
-            ExitCode::from(answer.code)
-        }
+        Ok(answer) => exit_with(&answer),
         Err(error) => {
             eprintln!("Failed to connect to bus: {error}");
             ExitCode::FAILURE

@@ -1,4 +1,4 @@
-//! Transient systemd timers that call `juju-exec`, the only way for a machine to run a hook by itself.
+//! Transient systemd timers that call `juju-exec`, as the charm of release 0.6 sets them.
 //!
 //! The model keeps the timers instead of the machine's init, because only the model can start a hook.
 
@@ -6,10 +6,7 @@ use std::time::{Duration, Instant};
 
 use crate::init::parse_time;
 use crate::state::State;
-use crate::uniter::{Call, Kind};
-
-/// The name of a `juju-exec` run in the journal.
-pub const EXEC_HOOK: &str = "juju-exec";
+use crate::uniter::exec;
 
 /// systemd's default `AccuracySec`. A timer here is always late by its whole accuracy.
 const ACCURACY: Duration = Duration::from_secs(60);
@@ -22,18 +19,18 @@ pub(crate) struct Timers {
     jobs: Vec<Job>,
 }
 
-/// One call of `juju-exec` that is still to come.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Job {
+/// A timer, or the service that it has started.
+#[derive(Debug, Default)]
+struct Job {
     /// The systemd unit, without `.timer` or `.service`.
     name: String,
     machine: u32,
     unit: String,
-    /// The shell command to run in the unit's hook context.
-    pub script: String,
+    script: String,
     due: Duration,
-    /// True once the service has failed and waits for its restart.
-    is_restarting: bool,
+    has_elapsed: bool,
+    /// The ID of the command that the service waits for.
+    command: Option<u64>,
     restart_delay: Duration,
     restarts_left: u32,
 }
@@ -63,8 +60,13 @@ pub(crate) fn systemd_run(state: &mut State, caller: &str, args: &[String]) -> R
     if program != state.juju.exec_program() {
         return Err(format!("Failed to find executable {program}: No such file or directory"));
     }
-    let mut job = exec_job(state, caller, script)?;
-    job.unit.clone_from(unit);
+    let mut job = Job {
+        machine: state.unit(caller).map_err(|error| error.to_string())?.machine,
+        unit: unit.clone(),
+        script: script.clone(),
+        due: now(state),
+        ..Job::default()
+    };
     let (mut accuracy, mut does_restart) = (ACCURACY, false);
     for option in options {
         let (key, value) = option.rsplit_once('=').unwrap_or((option, ""));
@@ -92,44 +94,25 @@ pub(crate) fn systemd_run(state: &mut State, caller: &str, args: &[String]) -> R
     Ok(())
 }
 
-/// Queues `juju-exec UNIT SCRIPT`, as if a program on the unit's machine had called it.
-pub(crate) fn exec(state: &mut State, unit: &str, script: &str) -> Result<(), String> {
-    let job = exec_job(state, unit, script)?;
-    state.timers.jobs.push(job);
-    Ok(())
-}
-
-fn exec_job(state: &State, unit: &str, script: &str) -> Result<Job, String> {
-    Ok(Job {
-        name: String::new(),
-        machine: state.unit(unit).map_err(|error| error.to_string())?.machine,
-        unit: unit.into(),
-        script: script.into(),
-        due: now(state),
-        is_restarting: false,
-        restart_delay: Duration::ZERO,
-        restarts_left: 0,
-    })
-}
-
 /// Applies `systemctl stop PATTERN` on the machine of `caller`. Ignores other commands.
 pub(crate) fn systemctl(state: &mut State, caller: &str, args: &[String]) {
     let Some((prefix, suffix)) = stop_pattern(args) else { return };
     let machine = state.units.get(caller).map(|unit| unit.machine);
-    let now = now(state);
     state.timers.jobs.retain(|job| {
-        // Juju still runs a command that is queued when its caller is stopped.
-        let is_queued = job.due <= now;
-        let kind = if job.is_restarting { ".service" } else { ".timer" };
+        let kind = if job.has_elapsed { ".service" } else { ".timer" };
         let is_match =
             Some(job.machine) == machine && job.name.starts_with(prefix) && kind.ends_with(suffix);
-        is_queued || !is_match
+        !is_match
     });
 }
 
 /// True for a call of a system tool that only concerns timers.
 pub(crate) fn is_timer_call(tool: &str, args: &[String]) -> bool {
-    tool == "systemd-run" || (tool == "systemctl" && stop_pattern(args).is_some())
+    match tool {
+        "systemd-run" => args.iter().any(|arg| arg.starts_with("--timer-property")),
+        "systemctl" => stop_pattern(args).is_some(),
+        _ => false,
+    }
 }
 
 /// The text before and after the `*` of `systemctl stop PATTERN`. Only timers are stopped by pattern.
@@ -140,35 +123,27 @@ fn stop_pattern(args: &[String]) -> Option<(&str, &str)> {
     }
 }
 
-/// The command that is due for `unit`, if any.
-pub(crate) fn due(state: &State, unit: &str) -> Option<Call> {
-    let now = now(state);
-    let job = live_jobs(state).find(|job| job.unit == unit && job.due <= now)?;
-    Some(Call { hook: EXEC_HOOK.into(), kind: Kind::Exec(job.clone()) })
-}
-
-/// The time until the next command is due.
+/// The time until the next timer elapses or its service restarts.
 pub(crate) fn next_in(state: &State) -> Option<Duration> {
-    live_jobs(state).map(|job| job.due.saturating_sub(now(state))).min()
+    let pending = state.timers.jobs.iter().filter(|job| job.command.is_none());
+    pending.map(|job| job.due.saturating_sub(now(state))).min()
 }
 
-fn live_jobs(state: &State) -> impl Iterator<Item = &Job> {
-    let is_up = |job: &&Job| {
-        let unit = state.units.get(&job.unit);
-        unit.is_some_and(|unit| unit.machine == job.machine && unit.is_installed)
-            && state.machines.get(&job.machine).is_some_and(|machine| machine.is_up)
-    };
-    state.timers.jobs.iter().filter(is_up)
-}
-
-/// Records that the command of `job` starts.
-pub(crate) fn begin(state: &mut State, job: &Job) {
-    state.timers.jobs.retain(|other| other != job);
-}
-
-/// Restarts the service of a command that failed, if its settings say so.
-pub(crate) fn fail(state: &mut State, job: &Job) {
-    let Some(restarts_left) = job.restarts_left.checked_sub(1) else { return };
-    let due = now(state) + job.restart_delay;
-    state.timers.jobs.push(Job { due, is_restarting: true, restarts_left, ..job.clone() });
+/// Calls `juju-exec` for the jobs that are due, and restarts those that have failed.
+pub(crate) fn advance(state: &mut State) {
+    let now = now(state);
+    for mut job in std::mem::take(&mut state.timers.jobs) {
+        if job.command.is_none() && job.due <= now {
+            job.command = Some(exec::submit(state, &job.unit, &job.script));
+            job.has_elapsed = true;
+        }
+        if let Some(result) = job.command.and_then(|id| state.commands.take_result(id)) {
+            if result.code == 0 || job.restarts_left == 0 {
+                continue;
+            }
+            job.restarts_left -= 1;
+            (job.command, job.due) = (None, now + job.restart_delay);
+        }
+        state.timers.jobs.push(job);
+    }
 }

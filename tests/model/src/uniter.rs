@@ -1,10 +1,13 @@
 //! Which hook a unit runs next: the resolvers of Juju's `uniter` package, in their order.
 
+pub(crate) mod exec;
+
+use exec::Command;
+
 use crate::random::Random;
 use crate::run::Runner;
 use crate::state::{Lifecycle, Relation, Scope, State, Unit, app_of};
 use crate::storage::{self, Stage, Storage};
-use crate::timers::{self, Job};
 
 /// A hook that is due.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -39,7 +42,7 @@ pub(crate) enum Kind {
     Broken(u32),
     Action(String),
     /// A command of `juju-exec`.
-    Exec(Job),
+    Exec(Command),
 }
 
 impl std::fmt::Display for Call {
@@ -87,8 +90,11 @@ fn plain(hook: &str, kind: Kind) -> Call {
 pub(crate) fn next(state: &State, random: &mut Random, name: &str) -> Option<Call> {
     let unit = state.units.get(name)?;
     state.apps.get(&unit.app)?.charm.as_ref()?;
+    if let Some(action) = queued_action(state, name, unit) {
+        return Some(action);
+    }
     // Commands run before pending hooks, also on a unit that is dying or in error.
-    if let Some(command) = timers::due(state, name) {
+    if let Some(command) = state.commands.next(name) {
         return Some(command);
     }
     if let Some(failure) = &unit.error {
@@ -110,6 +116,14 @@ pub(crate) fn next(state: &State, random: &mut Random, name: &str) -> Option<Cal
         .or_else(|| alive(state, name, unit))
         .or_else(|| relations(state, random, name, unit))
         .or_else(|| unit.must_update_status.then(|| plain("update-status", Kind::UpdateStatus)))
+}
+
+fn queued_action(state: &State, name: &str, unit: &Unit) -> Option<Call> {
+    if unit.error.is_some() && !state.juju.runs_actions_in_error() {
+        return None;
+    }
+    let action = state.queued_actions.iter().find(|action| action.unit == name)?;
+    Some(plain(&action.name, Kind::Action(action.name.clone())))
 }
 
 fn before_install(state: &State, random: &mut Random, name: &str, unit: &Unit) -> Option<Call> {
@@ -291,10 +305,15 @@ fn leaving(state: &State, id: u32, scope: &Scope) -> Vec<(&'static str, Kind)> {
 }
 
 /// Records that a hook starts.
-pub(crate) fn begin(state: &mut State, name: &str) {
+pub(crate) fn begin(state: &mut State, name: &str, kind: &Kind) {
     let hash = state.config_hash(name);
     if let Some(unit) = state.units.get_mut(name) {
         unit.config_at_start = Some(hash);
+        if let Some(scope) = kind.relation().and_then(|id| unit.scopes.get_mut(&id))
+            && let Some(member) = kind.remote_unit()
+        {
+            scope.cache.remove(member);
+        }
     }
 }
 
@@ -369,6 +388,7 @@ fn relation_done(scope: &mut Scope, kind: &Kind, seen: u64) {
         }
         Kind::Departed(_, other) => {
             scope.members.remove(other);
+            scope.cache.remove(other);
             scope.found_gone.remove(other);
         }
         Kind::Broken(_) => scope.is_broken = true,
@@ -404,6 +424,7 @@ pub(crate) fn restart_agent(state: &mut State, name: &str) {
     let is_stale = |id: &u32| relations.get(id).is_some_and(|relation| relation.is_gone);
     unit.scopes.retain(|id, _| !is_stale(id) || is_failed(id));
     for (id, scope) in &mut unit.scopes {
+        scope.cache.clear();
         let Some(relation) = relations.get(id) else { continue };
         let is_gone = |member: &&String| !relation.in_scope.contains(*member);
         scope.found_gone = scope.members.keys().filter(is_gone).cloned().collect();
@@ -516,12 +537,12 @@ fn leave_scopes(state: &mut State, name: &str) {
     }
 }
 
-/// Elects a new leader if the lease holder was removed or its machine is down.
+/// Elects a new leader if the lease holder was removed or its agent is down.
 fn elect(state: &mut State, app: &str) {
-    if !state.juju.has_leaders() || state.apps[app].charm.is_none() {
+    if !state.juju.has_leaders() || state.apps[app].charm.is_none() || state.is_controller_down {
         return;
     }
-    let can_lead = |unit: &String| state.machine_of(unit).is_some_and(|machine| machine.is_up);
+    let can_lead = |unit: &String| state.is_agent_running(unit);
     let able: Vec<String> = state.units_of(app).into_iter().filter(can_lead).collect();
     let State { apps, units, random, clock, dead_leader_lease, .. } = state;
     let Some(app) = apps.get_mut(app) else { return };

@@ -9,12 +9,15 @@ use crate::error::{ErrorContext, Result};
 /// The list of files of the last deployment, beside the charm directory.
 const MANIFEST: &str = "charm.files";
 
+/// The file in the charm directory that has the URL of the deployed charm.
+const URL_FILE: &str = ".juju-charm";
+
 /// Executables of at least this size are shared between units. Test scripts, which a test may edit, are smaller.
 const SHARED_BYTES_MIN: u64 = 64 << 10;
 
 /// Unpacks the charm over the existing one. Deletes files that only the previous charm had, and keeps files that the
 /// charm created itself.
-pub(crate) fn deploy(source: &Path, target: &Path) -> Result<()> {
+pub(crate) fn deploy(source: &Path, target: &Path, url: &str) -> Result<()> {
     let manifest = target.with_file_name(MANIFEST);
     let before: BTreeSet<PathBuf> =
         std::fs::read_to_string(&manifest).unwrap_or_default().lines().map(PathBuf::from).collect();
@@ -28,6 +31,7 @@ pub(crate) fn deploy(source: &Path, target: &Path) -> Result<()> {
         put(&source.join(file), &target.join(file)).at(file.display())?;
     }
     repair_hooks(&target.join("hooks")).at("hooks")?;
+    std::fs::write(target.join(URL_FILE), format!("{url}\n")).at(URL_FILE)?;
     let list: String = files.iter().map(|file| format!("{}\n", file.display())).collect();
     std::fs::write(&manifest, list).at(manifest.display())
 }

@@ -190,6 +190,16 @@ impl Version {
         self.major >= 4
     }
 
+    /// Whether a unit whose agent is down during a refresh keeps its charm until the next refresh.
+    pub(crate) fn loses_refreshes(self) -> bool {
+        self.major >= 4
+    }
+
+    /// Whether actions run on a unit whose hook has failed.
+    pub(crate) fn runs_actions_in_error(self) -> bool {
+        self.major >= 4
+    }
+
     /// Whether this version has leader election.
     pub(crate) fn has_leaders(self) -> bool {
         self >= LEADERSHIP_SINCE

@@ -14,6 +14,9 @@ const HOST: &str = "root@10.0.0.1";
 const MODEL: &str = "/opt/model/quorate-model --dir /var/lib/model";
 const QUORATECTL: &str =
     "/opt/charm/bin/quoratectl --cacert ca.crt --cert client.crt --key client.key";
+const WATCHER: &str = "quorate-etcd-0-watcher";
+/// The charm's program as the unit runs it.
+const PROGRAM: &str = "/var/lib/model/m0/var/lib/juju/agents/unit-etcd-0/charm/bin/quorate-charm";
 /// Each poll is an ssh login.
 const POLL: Duration = Duration::from_secs(1);
 const WAIT_MAX: Duration = Duration::from_secs(180);
@@ -25,9 +28,9 @@ PATH=${PATH%%:*}:/usr/sbin:/usr/bin
 [ ! -x "$JUJU_DISPATCH_PATH" ] || exec "$JUJU_CHARM_DIR/$JUJU_DISPATCH_PATH"
 "#;
 
-/// Hands the command of the charm's timer to the stand-in, with the same change as in [`DISPATCH`].
+/// Hands the command of the charm's watcher to the stand-in, with the same change as in [`DISPATCH`].
 const JUJU_EXEC: &str = r#"#!/bin/sh
-exec /opt/model/quorate-model --dir /var/lib/model juju-exec "$1" \
+JUJU_AGENT_SOCKET_ADDRESS=/var/lib/model/agent.sock exec /var/lib/model/bin/juju-exec "$1" \
     "unset QUORATE_CHARM_ROOT; PATH=\${PATH%%:*}:/usr/sbin:/usr/bin; $2"
 "#;
 
@@ -61,19 +64,41 @@ async fn hosts_run_a_unit_of_the_charm() {
     assert_eq!(client("get key"), "key\nkept\n");
     until(&lab, "systemctl is-active quorate-etcd-0-backup").await;
 
-    // A blocked unit looks again and again, so each of these hooks has set the timer of the next.
-    lab.run_on(HOST, &format!("{MODEL} config etcd port=0"));
-    let timer_hooks = format!("{MODEL} log 10000 | grep -c \"etcd/0 juju-exec$\"");
-    let before: u32 = lab.run_on(HOST, &format!("{timer_hooks} || true")).trim().parse().unwrap();
-    until(&lab, &format!("test $({timer_hooks}) -ge {}", before + 3)).await;
+    watcher_follows_the_program(&lab).await;
 
     lab.run_on(HOST, &format!("{MODEL} remove-application etcd"));
     until(&lab, &format!("{MODEL} status >status && ! grep etcd/0 status")).await;
     let left = "find /etc/systemd/system -name 'quorate*'; systemctl list-units --no-legend 'quorate-etcd*'";
     assert_eq!(lab.run_on(HOST, left), "");
     let log = lab.run_on(HOST, &format!("{MODEL} log 10000"));
-    assert!(!log.contains("systemd-run") && !log.contains("-timer-"), "{log}");
+    assert!(!log.contains("systemd-run") && !log.contains("-watcher"), "{log}");
     assert!(!log.contains(" FAILED: ") && !log.contains(" REFUSED: "), "{log}");
+}
+
+async fn watcher_follows_the_program(lab: &Lab) {
+    let pid = format!("systemctl show --value --property MainPID {WATCHER}");
+    let replace_program = |source: &str| {
+        lab.run_on(HOST, &format!("cp {source} /tmp/program && mv /tmp/program {PROGRAM}"))
+    };
+
+    // A refresh makes systemd start the new program.
+    let old_pid = lab.run_on(HOST, &pid);
+    replace_program("/opt/charm/bin/quorate-charm");
+    until(lab, &format!("{pid} | grep -vxe 0 -e {}", old_pid.trim())).await;
+
+    // The watcher runs a hook for a member that is down, and that hook starts it.
+    lab.run_on(HOST, "systemctl stop quorate-etcd-0");
+    until(lab, "systemctl is-active quorate-etcd-0").await;
+    assert!(lab.run_on(HOST, &format!("{MODEL} log 10")).contains("etcd/0 juju-exec"));
+    becomes_active(lab).await;
+
+    // The program of the previous release has no command `watch`, and exits with 1. The service must vanish.
+    replace_program("/usr/bin/false");
+    until(lab, &format!("systemctl show --value --property LoadState {WATCHER} | grep not-found"))
+        .await;
+    replace_program("/opt/charm/bin/quorate-charm");
+    lab.run_on(HOST, &format!("{MODEL} update-status"));
+    until(lab, &format!("systemctl is-active {WATCHER}")).await;
 }
 
 /// Copies with scp: tar fails if another test makes a hard link to a program meanwhile.
@@ -84,7 +109,7 @@ fn deploy(lab: &Lab) {
          scp -r '{}'/* {HOST}:/opt/charm\n\
          ssh {HOST} 'cat >/opt/charm/dispatch; chmod 755 /opt/charm/dispatch' <<'END'\n{DISPATCH}END\n\
          ssh {HOST} 'cat >/usr/bin/juju-exec; chmod 755 /usr/bin/juju-exec' <<'END'\n{JUJU_EXEC}END\n\
-         ssh {HOST} systemd-run --unit quorate-model {MODEL} up --charm /opt/charm -n 1 --update-status-hook-interval 10 \
+         ssh {HOST} systemd-run --unit quorate-model {MODEL} up --charm /opt/charm -n 1 --update-status-hook-interval 3600 \
          --config={{tls=true,auth=true,audit-log=true,backup-directory=/srv/backups,extra-args=--bcrypt-cost=4}}",
         env::var(CHARM).unwrap()
     ));

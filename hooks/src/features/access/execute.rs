@@ -32,6 +32,7 @@ pub(super) fn execute(
     let Context { peer, found, .. } = context;
     let before = AuthState::read(&peer.app);
     let (mut state, mut status) = (before.clone(), decision.status);
+    let mut must_retry = matches!(found.store, Some(Err(_)));
     for step in decision.steps {
         match (step, &mut state) {
             (Step::Publish(next), state) => *state = next,
@@ -43,6 +44,7 @@ pub(super) fn execute(
                     let kind = if error.is_transient() { Status::Waiting } else { Status::Blocked };
                     let text = AccessText::UpdateFailed { error: &error.to_string() };
                     status = Some((kind, text.to_string()));
+                    must_retry = error.is_transient();
                     break;
                 }
                 result => result?,
@@ -53,6 +55,7 @@ pub(super) fn execute(
                     Err(error @ (Error::Command(_) | Error::Agent(_))) => {
                         let text = AccessText::AllKeysNotGranted { error: &error.to_string() };
                         status = Some((Status::Waiting, text.to_string()));
+                        must_retry = true;
                     }
                     result => result?,
                 }
@@ -84,7 +87,7 @@ pub(super) fn execute(
             Entries::from([(AUTH_KEY, state.as_ref().map(AuthState::text).unwrap_or_default())]);
         write_entries(unit, &peer.id, Scope::App, &peer.app, &entries)?;
     }
-    Ok(AuthOutcome { status, is_changed })
+    Ok(AuthOutcome { status, is_changed, must_retry })
 }
 
 /// Applies the changes in order. They pass through a root-only file, because they hold passwords.

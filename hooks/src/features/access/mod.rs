@@ -51,6 +51,8 @@ pub(crate) struct AuthOutcome {
     pub(crate) status: Option<StatusMessage>,
     /// True if the Juju leader published a new state, which it must act on without another hook.
     pub(crate) is_changed: bool,
+    /// True if a request to the member failed, so that a later hook must repeat it.
+    pub(crate) must_retry: bool,
 }
 
 /// Reconciles authentication.
@@ -79,7 +81,7 @@ pub(crate) fn reconcile(
         Ok(options) => options,
         Err(error) => {
             let status = Some((Status::Blocked, error.to_string()));
-            return Ok(AuthOutcome { status, is_changed: false });
+            return Ok(AuthOutcome { status, ..AuthOutcome::default() });
         }
     };
     let member = outcome.agent.as_ref().filter(|agent| is_serving(peer, agent));

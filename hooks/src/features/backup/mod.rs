@@ -87,7 +87,7 @@ fn run_schedule(
     }
     // Probing an unresponsive backup store would delay every hook and action.
     let is_periodic = facts.hook == Hook::UpdateStatus && unit.environment.action.is_none();
-    let is_recheck_due = if unit.is_run_by_timer {
+    let is_recheck_due = if unit.is_run_by_watcher {
         state.unavailable_since_s.is_some()
     } else {
         is_periodic && (agent.is_leader || state.problem.is_some())

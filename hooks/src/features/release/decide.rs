@@ -34,7 +34,7 @@ pub(super) fn decide(facts: &Facts) -> WantedRelease {
             WantedRelease::Archive(Archive {
                 location: path.display().to_string(),
                 sum: sum.clone(),
-                key: format!("resource {stamp} {sum}"),
+                key: resource_key(stamp, sum),
                 is_resource: true,
             })
         }
@@ -49,6 +49,11 @@ pub(super) fn decide(facts: &Facts) -> WantedRelease {
         }
         (Ok(Source::Carried { sum: None }), Resource::None) => WantedRelease::Carried,
     }
+}
+
+/// The [`Archive::key`] of the resource.
+pub(super) fn resource_key(stamp: &str, sum: &str) -> String {
+    format!("resource {stamp} {sum}")
 }
 
 /// What to do about a release that does not work here.

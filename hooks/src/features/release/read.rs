@@ -1,18 +1,20 @@
 //! Fetches the resource `release` from Juju and caches the result.
 //!
 //! Each call logs a warning on the controller, and the first one transfers the file. The upgrade-charm hook signals a
-//! new file.
+//! new file, but not to an agent that was down. So the result is kept only while the unit has the release that option
+//! `source-sum` names.
 
 use std::fs::{self, File};
 
 use juju::{Hook, Level};
 use release::digest;
 
+use super::decide::resource_key;
 use crate::machine::unit::Unit;
 use crate::model::options::source::{Source, SourceError};
 use crate::model::stored_state::{CachedResource, Resource, StoredState};
 
-/// Seconds before a failed transfer is retried.
+/// Seconds for which a failed transfer or an unfit resource is kept, because hooks often run back to back.
 const RETRY_S: u64 = 60;
 
 /// Returns the resource, unless the options override it. Queries Juju when the cached result may be stale, and stores
@@ -27,8 +29,10 @@ pub(crate) fn read(
         stored.resource = None;
     }
     let Ok(Source::Carried { sum }) = source else { return Resource::None };
+    let has_booted = unit.environment.hook == Hook::Start;
+    let cached = stored.resource.take();
     let answer =
-        stored.resource.take().filter(|answer| answer.sum == *sum && is_current(answer, now_s));
+        cached.filter(|answer| answer.sum == *sum && is_current(answer, stored, has_booted, now_s));
     let answer = answer.unwrap_or_else(|| CachedResource {
         resource: ask(unit),
         sum: sum.clone(),
@@ -37,12 +41,27 @@ pub(crate) fn read(
     stored.resource.insert(answer).resource.clone()
 }
 
-fn is_current(answer: &CachedResource, now_s: u64) -> bool {
+fn is_current(answer: &CachedResource, stored: &StoredState, has_booted: bool, now_s: u64) -> bool {
+    let is_recent = now_s.abs_diff(answer.at_s) < RETRY_S;
+    if is_awaited(answer, stored) && (has_booted || !is_recent) {
+        return false;
+    }
+    // Without a checksum the resource does not run, but the status must ask for one.
+    if has_booted && !is_recent {
+        return false;
+    }
     match &answer.resource {
         Resource::None => true,
         Resource::File { path, .. } => path.is_file(),
-        Resource::Unknown(_) => now_s.abs_diff(answer.at_s) < RETRY_S,
+        Resource::Unknown(_) => is_recent,
     }
+}
+
+/// True if option `source-sum` names a release that this resource has not provided.
+pub(super) fn is_awaited(answer: &CachedResource, stored: &StoredState) -> bool {
+    let Some(sum) = &answer.sum else { return false };
+    let Resource::File { stamp, .. } = &answer.resource else { return true };
+    stored.fetched.as_ref().is_none_or(|fetched| fetched.source != resource_key(stamp, sum))
 }
 
 fn ask(unit: &Unit) -> Resource {

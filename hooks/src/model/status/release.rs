@@ -30,6 +30,9 @@ pub(crate) enum ReleaseText<'a> {
     ResourceNeedsChecksum {
         app: &'a str,
     },
+    OtherCharmRevision {
+        unit: &'a UnitName,
+    },
     HeldBack {
         release: &'a str,
     },
@@ -75,6 +78,10 @@ impl fmt::Display for ReleaseText<'_> {
             Self::ResourceNeedsChecksum { app } => {
                 write!(f, "the resource release needs its checksum: {}", set_checksum(app))
             }
+            Self::OtherCharmRevision { unit } => write!(
+                f,
+                "charm revision differs from {unit}: run juju refresh again when agents are idle"
+            ),
             Self::HeldBack { release } => {
                 write!(f, "rollback-release holds {release} back until another release is configured")
             }

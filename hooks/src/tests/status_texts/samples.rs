@@ -162,7 +162,7 @@ fn releases(names: &Names) -> Texts {
         texts.extend(variants!(ReleaseText {
             Active: RunsUnverifiedResource { app }, ResourceNeedsChecksum { app }, HeldBack { release };
             Blocked: CannotInstall { reason: &names.foreign }, ResourceIsEtcd, NotTriedHere { release, unit, remedy },
-                Paused { release, app, number: unit.number() };
+                Paused { release, app, number: unit.number() }, OtherCharmRevision { unit };
         }));
     }
     texts

@@ -124,13 +124,6 @@ enum Command {
     Config(settings::Config),
     /// Run update-status on every unit now.
     UpdateStatus,
-    /// Queue a shell command in a unit's hook context, as `juju-exec` on its machine does.
-    JujuExec {
-        /// Unit.
-        unit: String,
-        /// The command.
-        script: String,
-    },
     /// Upgrade to another unpacked charm.
     Refresh {
         /// Directory of the unpacked charm.
@@ -386,7 +379,6 @@ fn run(model: &Model, ends: &AtomicBool, command: Command) -> Result<String> {
         }
         Command::Config(config) => return config.run(model),
         Command::UpdateStatus => model.update_status(),
-        Command::JujuExec { unit, script } => model.exec_on_machine(&unit, &script)?,
         Command::Refresh { charm, resource } => {
             let pairs = resource.iter().map(|pair| pair.split_once('=').unwrap_or((pair, "")));
             let resources: Vec<_> =

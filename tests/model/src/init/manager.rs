@@ -76,7 +76,7 @@ impl Manager {
         self.services.iter_mut().for_each(Service::kill);
     }
 
-    /// Handles the commands that the model sends in the role of Juju's machine agent.
+    /// Handles the commands that the model sends in the role of Juju's machine agent, or of `systemd-run`.
     fn serve_agent(&mut self, verb: &str, words: &[String]) -> Option<CommandResult> {
         let word = words.first().map(String::as_str).unwrap_or_default();
         let done = match verb {
@@ -86,6 +86,10 @@ impl Manager {
             }
             "mount" => self.host.mounts.update(),
             "unmount" => self.host.mounts.unmount(word),
+            "run" => {
+                let service = self.services.add_transient(word, words.get(1)?);
+                service.map(|service| service.start(&self.host))
+            }
             _ => return None,
         };
         Some(done.map_or_else(|error| refuse(1, &error), |()| good("")))

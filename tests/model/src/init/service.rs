@@ -408,7 +408,16 @@ impl Service {
                 self.cleaned();
                 self.result = result.into();
                 self.phase = if result == "success" { Phase::Inactive } else { Phase::Failed };
-                self.plan_restart();
+                let mut final_codes = self
+                    .unit
+                    .last("RestartPreventExitStatus")
+                    .unwrap_or_default()
+                    .split_whitespace();
+                if !final_codes
+                    .any(|code| code.parse().ok().is_some_and(|code| status.code() == Some(code)))
+                {
+                    self.plan_restart();
+                }
             }
         }
     }

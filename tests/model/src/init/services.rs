@@ -49,6 +49,15 @@ impl Services {
         self.all.get_mut(name).ok_or_else(|| format!("Unit {name} could not be found."))
     }
 
+    /// Adds a service without a unit file, in place of one that has ended.
+    pub(super) fn add_transient(&mut self, name: &str, text: &str) -> Result<&mut Service, String> {
+        if self.get(name).is_some_and(|old| !matches!(old.phase, Phase::Inactive | Phase::Failed)) {
+            return Err(format!("Unit {name} was already loaded"));
+        }
+        let service = Service::new(name, &self.root, UnitFile::parse(text)?);
+        Ok(self.all.entry(name.into()).insert_entry(service).into_mut())
+    }
+
     /// `systemctl daemon-reload`.
     pub(super) fn reload_files(&mut self) {
         let dir = self.files();

@@ -1,6 +1,6 @@
 //! Actions.
 
-use serde_json::{Map, Value};
+use serde_json::Value;
 
 use super::time::SIMULATED_STEP;
 use super::{Model, Outcome};
@@ -8,12 +8,13 @@ use crate::context::ActionRun;
 use crate::error::{Error, Result};
 use crate::run::RunResult;
 use crate::server::lock;
-use crate::state::app_of;
+use crate::state::{QueuedAction, State, app_of};
 use crate::uniter::{Call, Kind};
 
 impl Model {
     /// `juju run unit action`: runs an action and waits for it. Pending hooks on its machine wait meanwhile; without
-    /// `is_parallel`, all hooks do. Fails without running the charm if the unit, action or parameters are invalid.
+    /// `is_parallel`, all hooks do. Fails without running the charm if the unit, action or parameters are invalid. If the
+    /// unit's agent is down, the wait times out and the action stays queued.
     pub fn run_action(&self, unit: &str, action: &str, params: &Value) -> Result<Outcome> {
         let machine = self.machine(unit)?;
         let claim = self.busy.claim(machine);
@@ -24,61 +25,44 @@ impl Model {
         let turn = self.turn();
         let _turn = (!self.options.is_parallel).then_some(turn);
         let _running = claim.begin();
-        let (call, run) = {
+        let run = {
             let mut state = lock(&self.state);
-            let unit_state = state.unit(unit)?;
-            if !unit_state.is_installed {
-                return Err(Error::new(format!(
-                    "unit \"{unit}\" is not installed yet: settle the model first"
-                )));
+            let run = admit(&mut state, unit, action, params)?;
+            if !state.has_agent(unit) {
+                state.queued_actions.push(QueuedAction {
+                    unit: unit.into(),
+                    name: action.into(),
+                    run,
+                });
+                return Err(Error::new(format!("timed out waiting for results from: unit {unit}")));
             }
-            if let Some(failure) = &unit_state.error {
+            if let Some(failure) = &state.unit(unit)?.error
+                && !state.juju.runs_actions_in_error()
+            {
                 return Err(Error::new(format!(
                     "unit \"{unit}\" is in error (hook failed: \"{}\"): resolve it first",
                     failure.call.hook
                 )));
             }
-            if !state.machine_of(unit).is_some_and(|machine| machine.is_up) {
-                return Err(Error::new(format!("unit \"{unit}\": its machine is down")));
-            }
-            let charm = state.app(app_of(unit))?.charm.as_ref();
-            let actions = charm.map(|charm| charm.actions.clone()).unwrap_or_default();
-            let schema = actions.get(action).ok_or_else(|| {
-                let all = actions.keys().cloned().collect::<Vec<_>>().join(", ");
-                Error::new(format!(
-                    "action \"{action}\" not defined for unit \"{unit}\"; there are: {all}"
-                ))
-            })?;
-            let given = params.as_object().cloned().unwrap_or_default();
-            let params: Map<String, Value> =
-                crate::schema::admit(schema, &given, self.options.juju.takes_unknown_params())?;
-            state.counters.action += 1;
-            let run = ActionRun { id: state.counters.action, params, ..ActionRun::default() };
-            (Call { hook: action.into(), kind: Kind::Action(action.into()) }, run)
+            run
         };
-        let ran = self.run_to_end(unit, call, run);
-        let run = ran.action.unwrap_or_default();
-        let message = match (&run.failure, &ran.entry.end) {
-            (Some(failure), _) => failure.clone(),
-            (None, crate::journal::End::Done) => String::new(),
-            (None, crate::journal::End::Missing) => {
-                format!("action \"{action}\" not implemented on unit \"{unit}\"")
-            }
-            (None, crate::journal::End::Failed(why) | crate::journal::End::Refused(why)) => {
-                why.clone()
-            }
-        };
-        let status =
-            if message.is_empty() && run.failure.is_none() { "completed" } else { "failed" };
-        Ok(Outcome {
-            status: status.into(),
-            results: run.results,
-            message,
-            log: run.log,
-            stdout: ran.stdout,
-            stderr: ran.stderr,
-            return_code: ran.code,
-        })
+        let call = Call { hook: action.into(), kind: Kind::Action(action.into()) };
+        Ok(self.run_to_end(unit, call, run).outcome(action))
+    }
+
+    /// `juju run --background`: queues an action, and returns its ID. It runs before the unit's next hook, however
+    /// long the unit's agent is down.
+    pub fn queue_action(&self, unit: &str, action: &str, params: &Value) -> Result<u32> {
+        let mut state = lock(&self.state);
+        let run = admit(&mut state, unit, action, params)?;
+        let id = run.id;
+        state.queued_actions.push(QueuedAction { unit: unit.into(), name: action.into(), run });
+        Ok(id)
+    }
+
+    /// `juju show-task`, for an action that was queued. `None` until it has ended.
+    pub fn action_outcome(&self, id: u32) -> Option<Outcome> {
+        lock(&self.state).outcomes.get(&id).cloned()
     }
 
     fn run_to_end(&self, unit: &str, call: Call, run: ActionRun) -> RunResult {
@@ -98,4 +82,26 @@ impl Model {
             self.run_until(self.elapsed() + SIMULATED_STEP);
         }
     }
+}
+
+/// Validates an action as the controller does, and gives it an ID.
+fn admit(state: &mut State, unit: &str, action: &str, params: &Value) -> Result<ActionRun> {
+    if state.is_controller_down {
+        return Err(Error::new("cannot connect to the controller"));
+    }
+    if !state.unit(unit)?.is_installed {
+        return Err(Error::new(format!(
+            "unit \"{unit}\" is not installed yet: settle the model first"
+        )));
+    }
+    let charm = state.app(app_of(unit))?.charm.as_ref();
+    let actions = charm.map(|charm| charm.actions.clone()).unwrap_or_default();
+    let schema = actions.get(action).ok_or_else(|| {
+        let all = actions.keys().cloned().collect::<Vec<_>>().join(", ");
+        Error::new(format!("action \"{action}\" not defined for unit \"{unit}\"; there are: {all}"))
+    })?;
+    let given = params.as_object().cloned().unwrap_or_default();
+    let params = crate::schema::admit(schema, &given, state.juju.takes_unknown_params())?;
+    state.counters.action += 1;
+    Ok(ActionRun { id: state.counters.action, params, ..ActionRun::default() })
 }

@@ -146,17 +146,16 @@ impl Model {
         let app = state.app_mut(name)?;
         app.resources
             .extend(resources.iter().map(|(name, file)| ((*name).to_owned(), file.into())));
-        (app.charm, app.charm_revision) = (Some(charm), app.charm_revision + 1);
-        Ok(())
+        (app.charm, app.url_revision) = (Some(charm), app.url_revision + 1);
+        let is_missed_while_down = state.juju.loses_refreshes();
+        announce_upgrade(&mut state, name, is_missed_while_down)
     }
 
-    /// `juju attach-resource`: upgrade-charm follows when units are there.
+    /// `juju attach-resource`: upgrade-charm follows on the units whose agent runs.
     pub fn attach_resource(&self, app: &str, name: &str, file: &Path) -> Result<()> {
         let mut state = lock(&self.state);
-        let app = state.app_mut(app)?;
-        app.resources.insert(name.into(), file.into());
-        app.charm_revision += 1;
-        Ok(())
+        state.app_mut(app)?.resources.insert(name.into(), file.into());
+        announce_upgrade(&mut state, app, true)
     }
 
     /// `juju model-config juju-http-proxy=...`: `kind` is HTTP, HTTPS, FTP or NO.
@@ -207,6 +206,21 @@ impl Model {
         relation.bags.entry(unit.into()).or_default().apply(&writes);
         Ok(())
     }
+}
+
+/// Makes upgrade-charm due. With `is_missed_while_down`, an agent that is down now takes the new state for its own when it
+/// starts, unless it has an earlier upgrade to run.
+fn announce_upgrade(state: &mut State, app: &str, is_missed_while_down: bool) -> Result<()> {
+    let previous = state.app(app)?.charm_revision;
+    state.app_mut(app)?.charm_revision = previous + 1;
+    for name in state.units_of(app) {
+        let is_missed = is_missed_while_down && !state.is_agent_running(&name);
+        let unit = state.unit_mut(&name)?;
+        if is_missed && unit.charm_revision == previous {
+            unit.charm_revision = previous + 1;
+        }
+    }
+    Ok(())
 }
 
 fn end(state: &State, text: &str) -> Result<End> {

@@ -10,6 +10,7 @@ use crate::run::reboot;
 use crate::server::lock;
 use crate::state::Failure;
 use crate::tools::secret::bare;
+use crate::uniter::exec;
 use crate::uniter::{Call, Kind};
 use crate::{server, uniter};
 
@@ -25,6 +26,7 @@ impl Model {
         let mut state = lock(&self.state);
         let machine = machine_named(&state, name)?;
         server::kill_hooks(&mut state, machine, server::POWER_LOSS);
+        state.timers.clear(machine);
         state.machines.get_mut(&machine).ok_or_else(|| Error::new("no machine"))?.power_off();
         Ok(())
     }
@@ -45,6 +47,49 @@ impl Model {
         server::kill_hooks(&mut state, machine, server::AGENT_RESTART);
         uniter::restart_agent(&mut state, unit);
         Ok(())
+    }
+
+    /// `systemctl stop jujud-machine-N`. A running hook fails, and the units of the machine run nothing until
+    /// [`Model::start_agent`] or a reboot. Their services keep running.
+    pub fn stop_agent(&self, unit: &str) -> Result<()> {
+        let mut state = lock(&self.state);
+        let machine = state.unit(unit)?.machine;
+        server::kill_hooks(&mut state, machine, server::AGENT_RESTART);
+        state.stopped_agents.insert(machine);
+        exec::fail_without_agent(&mut state);
+        Ok(())
+    }
+
+    /// `systemctl start jujud-machine-N`. Triggers no hook by itself.
+    pub fn start_agent(&self, unit: &str) -> Result<()> {
+        let mut state = lock(&self.state);
+        let machine = state.unit(unit)?.machine;
+        if state.stopped_agents.remove(&machine) {
+            let there = state.units.iter().filter(|(_, unit)| unit.machine == machine);
+            for name in there.map(|(name, _)| name.clone()).collect::<Vec<_>>() {
+                uniter::restart_agent(&mut state, &name);
+            }
+        }
+        Ok(())
+    }
+
+    /// Makes the controller unreachable. Running hooks fail, and so does every `juju-exec`.
+    pub fn stop_controller(&self) {
+        let mut state = lock(&self.state);
+        state.is_controller_down = true;
+        for machine in state.machines.keys().copied().collect::<Vec<_>>() {
+            server::kill_hooks(&mut state, machine, server::AGENT_RESTART);
+        }
+        exec::fail_without_agent(&mut state);
+    }
+
+    /// Lets the agents reconnect. Triggers no hook by itself.
+    pub fn start_controller(&self) {
+        let mut state = lock(&self.state);
+        state.is_controller_down = false;
+        for name in state.units.keys().cloned().collect::<Vec<_>>() {
+            uniter::restart_agent(&mut state, &name);
+        }
     }
 
     /// Runs `secret-remove` again for a revision that may be gone, as Juju 3 sometimes does (juju/juju#19036).

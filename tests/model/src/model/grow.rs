@@ -97,6 +97,7 @@ impl Model {
         let app = App {
             charm,
             charm_revision: 0,
+            url_revision: 0,
             config,
             reset_unannounced: BTreeMap::new(),
             resources: BTreeMap::new(),

@@ -92,13 +92,19 @@ impl Model {
         Ok(lock(&self.state).unit(unit)?.machine)
     }
 
-    /// Runs the simulated `systemctl` on a unit's machine and returns its exit code and output.
+    /// Runs the simulated `systemctl` on a machine, given by unit name or number, and returns its exit code and output.
     pub fn systemctl(&self, unit: &str, args: &[&str]) -> Result<(u8, String)> {
-        let state = lock(&self.state);
-        let answer = state
-            .machine_of(unit)
-            .ok_or_else(|| Error::new(format!("unit \"{unit}\" not found")))?
-            .systemctl(args)?;
+        let mut state = lock(&self.state);
+        let machine = super::machines::machine_named(&state, unit)?;
+        let words: Vec<String> = args.iter().map(|word| (*word).to_owned()).collect();
+        let answer = match state.transients.systemctl(machine, &words) {
+            Some(answer) => answer,
+            None => state
+                .machines
+                .get(&machine)
+                .ok_or_else(|| Error::new("no machine"))?
+                .systemctl(args)?,
+        };
         Ok((answer.code, format!("{}{}", answer.stdout, answer.stderr)))
     }
 

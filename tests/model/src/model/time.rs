@@ -7,15 +7,17 @@ use super::{Model, NO_MACHINE};
 use crate::error::{Error, Result};
 use crate::random::Random;
 use crate::server::lock;
+use crate::simulation::transient::SimulatedService;
 use crate::state::{Lifecycle, State};
 use crate::tools::secret::run_removals;
+use crate::uniter::exec;
 use crate::uniter::{Call, Kind, tidy};
 use crate::{server, timers, uniter};
 
 /// The number of hooks after which [`Model::drain`] reports that the model does not settle.
 const DRAIN_HOOKS_MAX: u32 = 5_000;
-/// [`Model::drain`] waits for a timer that is due within this time.
-const DRAIN_TIMER_MAX: Duration = Duration::from_secs(5);
+/// [`Model::drain`] waits this long for a timer or a transient service to call `juju-exec`.
+const DRAIN_WAIT_MAX: Duration = Duration::from_secs(8);
 /// Poll interval for a condition while no hook is pending.
 const IDLE: Duration = Duration::from_millis(50);
 /// The longest time that [`Model::step`] lets simulated hooks run, and its equivalent of [`IDLE`].
@@ -53,14 +55,28 @@ impl Model {
 
     /// Advances the clock to `until`, and resumes simulated hooks on the way. Stops early and returns true when one ends.
     pub(super) fn run_until(&self, until: Duration) -> bool {
+        lock(&self.state).transients.step_end = until;
+        self.start_services();
         while let Some(time) = self.scheduler.next().filter(|time| *time <= until) {
             self.set_clock(time);
             if self.scheduler.resume() {
                 return true;
             }
+            self.start_services();
         }
         self.set_clock(until);
         false
+    }
+
+    /// Gives a thread to each transient service that a simulated hook has started.
+    fn start_services(&self) {
+        let Some(simulation) = &self.options.simulation else { return };
+        let unstarted = lock(&self.state).transients.take_unstarted();
+        for service in unstarted {
+            let (simulation, state) = (simulation.clone(), self.state.clone());
+            self.scheduler
+                .start(move |pause| SimulatedService::run(&*simulation, state, service, pause));
+        }
     }
 
     fn set_clock(&self, now: Duration) {
@@ -75,6 +91,7 @@ impl Model {
             unit.update_status_at = clock.next_update_status();
             unit.must_update_status |= unit.is_started && unit.life == Lifecycle::Alive;
         }
+        timers::advance(&mut state);
         self.options.simulation.iter().for_each(|simulation| simulation.advance(now));
     }
 
@@ -112,7 +129,7 @@ impl Model {
             return self.begin(chosen, running, time_max);
         }
         for (unit, call) in &chosen {
-            self.runner.run(&self.state, unit, call, None, None);
+            self.runner.run_next(&self.state, unit, call, None);
         }
         !chosen.is_empty()
     }
@@ -131,7 +148,7 @@ impl Model {
             machines.insert(machine);
             let (state, runner) = (self.state.clone(), self.runner.clone());
             let hook = move |pause| {
-                runner.run(&state, &unit, &call, None, pause);
+                runner.run_next(&state, &unit, &call, pause);
                 drop(running);
             };
             match self.options.simulation {
@@ -157,15 +174,16 @@ impl Model {
         let mut state = lock(&self.state);
         tidy(&mut state);
         crate::storage::settle(&mut state);
+        exec::fail_without_agent(&mut state);
+        timers::advance(&mut state);
         let mut random = std::mem::replace(&mut state.random, Random::new(0));
         let mut due: Vec<(String, Call)> = Vec::new();
         for (name, unit) in &state.units {
-            let is_up = state.machines.get(&unit.machine).is_some_and(|machine| machine.is_up);
             let is_waiting =
                 unit.error.as_ref().is_some_and(|failure| failure.tries > self.options.retries_max);
-            if is_up
+            if state.has_agent(name)
                 && let Some(call) = uniter::next(&state, &mut random, name)
-                && (!is_waiting || matches!(call.kind, Kind::Exec(_)))
+                && (!is_waiting || matches!(call.kind, Kind::Exec(_) | Kind::Action(_)))
             {
                 due.push((name.clone(), call));
             }
@@ -185,27 +203,45 @@ impl Model {
         chosen
     }
 
-    /// `juju-exec UNIT SCRIPT` on the unit's machine. Does not wait for the script.
+    /// `juju-exec UNIT SCRIPT` on the unit's machine. Does not wait for the script, and fails if the unit's agent does
+    /// not listen.
     pub fn exec_on_machine(&self, unit: &str, script: &str) -> Result<()> {
-        timers::exec(&mut lock(&self.state), unit, script).map_err(Error::new)
+        let mut state = lock(&self.state);
+        let id = exec::submit(&mut state, unit, script);
+        match state.commands.take_result(id) {
+            Some(refusal) => Err(Error::new(refusal.stderr)),
+            None => Ok(()),
+        }
     }
 
-    /// Runs hooks until none is pending and no timer is about to run one. Fails if hooks keep triggering each other.
+    /// Runs hooks until none is pending and no machine is about to run one. Fails if hooks keep triggering each other.
     pub fn drain(&self) -> Result<()> {
         for _ in 0..DRAIN_HOOKS_MAX {
-            if self.step() {
-                continue;
-            }
-            let next_timer_in = timers::next_in(&lock(&self.state));
-            match next_timer_in {
-                Some(time) if time <= DRAIN_TIMER_MAX => self.wait(time),
-                _ => return Ok(()),
+            if !self.step() && !self.await_command() {
+                return Ok(());
             }
         }
         Err(Error::new(format!(
             "the model did not settle after {DRAIN_HOOKS_MAX} hooks\n{}",
             self.journal_text(40)
         )))
+    }
+
+    /// Waits briefly for a call of `juju-exec`, if anything could make one. Returns true if a command may be queued.
+    fn await_command(&self) -> bool {
+        let next_timer_in = timers::next_in(&lock(&self.state));
+        if let Some(time) = next_timer_in.filter(|time| *time <= DRAIN_WAIT_MAX) {
+            self.wait(time);
+            return true;
+        }
+        let until = self.elapsed() + DRAIN_WAIT_MAX;
+        while lock(&self.state).transients.is_used && self.elapsed() < until {
+            self.wait(IDLE);
+            if !lock(&self.state).commands.is_empty() {
+                return true;
+            }
+        }
+        false
     }
 
     /// Runs hooks until none is pending and the condition holds. update-status does not run meanwhile, unless

@@ -1,6 +1,10 @@
 //! What must happen on time although `update-status` comes only once an hour, and hooks that must not wait for each
 //! other. The scenarios run with fake members and with real ones.
 
+mod missed_events;
+mod slow_juju;
+mod watcher;
+
 use std::fs;
 use std::time::Duration;
 
@@ -21,19 +25,21 @@ pub fn add_simulated(suite: &mut Suite<'_>) {
         suite.scenario(),
         tls_grace_ends_on_time,
         tls_grace_ends_on_time_after_a_reboot_and_a_new_juju_leader,
-        tls_grace_ends_although_the_hook_of_its_timer_fails,
+        tls_grace_ends_although_the_hook_of_its_watcher_fails,
         ca_rotation_ends_without_update_status,
         short_certificates_are_renewed_before_they_expire,
         writes_resume_soon_after_all_addresses_change,
         writes_resume_soon_after_all_addresses_change_with_tls,
         member_keeps_its_address_until_its_certificate_names_the_new_one,
         no_hook_waits_for_the_restart_lock,
-        timer_does_not_run_beside_a_failed_hook,
         dead_juju_leader_is_reported_when_its_lease_ends,
         juju_leader_that_cannot_leave_says_so_until_it_can,
         other_unit_that_cannot_leave_says_so_until_it_can,
         healthy_units_run_no_hook_by_themselves
     );
+    slow_juju::add(suite);
+    missed_events::add(suite);
+    watcher::add(suite);
     suite.simulated("tls_grace_ends_on_time_juju_2", || tls_grace_ends_on_time(Version::V2_9));
 }
 
@@ -53,9 +59,9 @@ pub fn add_real(suite: &mut Suite<'_>) {
     );
 }
 
-/// An application with a client on `db`, in a model whose `update-status` comes later than any case ends.
-fn deployed(juju: Version, count: u32, config: &[(&str, &str)]) -> Etcd {
-    let options = Options {
+/// A model whose `update-status` comes later than any case ends.
+fn options(juju: Version) -> Options {
+    Options {
         seed: 23,
         juju,
         is_parallel: true,
@@ -63,7 +69,15 @@ fn deployed(juju: Version, count: u32, config: &[(&str, &str)]) -> Etcd {
         has_fast_update_status: false,
         dead_leader_lease: Duration::from_secs(60),
         ..Options::default()
-    };
+    }
+}
+
+fn deployed(juju: Version, count: u32, config: &[(&str, &str)]) -> Etcd {
+    deployed_as(options(juju), count, config)
+}
+
+/// An application with a client on `db`.
+fn deployed_as(options: Options, count: u32, config: &[(&str, &str)]) -> Etcd {
     let etcd = Etcd::deployed_as(options, count, config, &[]);
     etcd.model.deploy_consumer("app", 1).unwrap();
     etcd.model.relate("app:etcd", "etcd:db").unwrap();
@@ -86,6 +100,12 @@ fn time_until(etcd: &Etcd, what: &str, mut holds: impl FnMut() -> bool) -> Durat
         holds().then_some(())
     });
     etcd.model.elapsed() - began
+}
+
+/// Lets `time` pass, and runs the hooks that become due.
+fn run_for(etcd: &Etcd, time: Duration) {
+    let until = etcd.model.elapsed() + time;
+    time_until(etcd, "the time has passed", || etcd.model.elapsed() >= until);
 }
 
 /// Checks how long something took on simulated time. Real time depends on the machine's load.
@@ -133,7 +153,7 @@ fn tls_grace_ends_on_time_after_a_reboot_and_a_new_juju_leader(juju: Version) {
     assert_http_ends_at(&etcd, end_s);
 }
 
-fn tls_grace_ends_although_the_hook_of_its_timer_fails(juju: Version) {
+fn tls_grace_ends_although_the_hook_of_its_watcher_fails(juju: Version) {
     let etcd = healthy(juju, 1, &[]);
     let end_s = begin_grace(&etcd, 90);
     etcd.model.drain().unwrap();
@@ -247,23 +267,6 @@ fn no_hook_waits_for_the_restart_lock(juju: Version) {
         etcd.units().iter().all(has_it) && etcd.what_is_wrong().is_none()
     });
     assert_within(took, 90);
-}
-
-/// Juju runs commands on a unit that is in error. Such a command does not know what the failed hook was about.
-fn timer_does_not_run_beside_a_failed_hook(juju: Version) {
-    let etcd = healthy(juju, 1, &[]);
-    begin_grace(&etcd, 90);
-    etcd.model.drain().unwrap();
-    etcd.model.break_tool("config-get", Some("no answer"));
-    etcd.model.set_config(APP, &[("heartbeat-interval", "120")]).unwrap();
-    etcd.model.drain().unwrap();
-    etcd.model.break_tool("config-get", None);
-    etcd.model.pass(Duration::from_secs(300));
-    etcd.model.drain().unwrap();
-    assert_eq!(etcd.model.journal().last().unwrap().hook, EXEC_HOOK);
-    assert!(accepts_http(&etcd));
-    etcd.model.resolve("etcd/0", true).unwrap();
-    assert_http_ends_at(&etcd, etcd.unix_s());
 }
 
 fn juju_leader_that_cannot_leave_says_so_until_it_can(juju: Version) {

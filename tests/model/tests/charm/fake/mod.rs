@@ -12,6 +12,7 @@ mod quoratectl;
 mod status_rule;
 mod systemd;
 mod users;
+mod watcher;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -24,7 +25,7 @@ use std::time::{Duration, SystemTime};
 use hooks::Unit;
 use hooks::machine::host::Host;
 use juju::process::{Failure, Finished, Limits, Programs};
-use model::{Answer, SimulatedHook, Simulation};
+use model::{Answer, SimulatedHook, SimulatedService, Simulation};
 use release::{ReleaseId, Releases};
 use serde_json::json;
 use tempfile::TempDir;
@@ -70,7 +71,7 @@ pub struct World {
     pub unfit_statuses: BTreeSet<String>,
     /// What the members did, for the report of a failed test.
     pub log: Vec<String>,
-    /// Every program that a hook has run, as `etcd/0 systemctl start ...`, except to set its timer.
+    /// Every program that a hook has run, as `etcd/0 systemctl start ...`, except to control its watcher.
     pub calls: Vec<String>,
     /// Replaces the answer to each call that contains the key, except to those that only report.
     pub answers: BTreeMap<String, Answer>,
@@ -99,7 +100,7 @@ impl Fake {
             fs::copy(source.join(file), charm.join(file)).unwrap();
         }
         fs::create_dir(charm.join("bin")).unwrap();
-        for program in ["quorate", "quoratectl"] {
+        for program in ["quorate", "quoratectl", "quorate-charm"] {
             write_program(&charm.join("bin").join(program), "bundled");
         }
         fake
@@ -145,6 +146,10 @@ impl Simulation for Fake {
             .map_err(|error| error.to_string())
     }
 
+    fn run_service(&self, service: Arc<SimulatedService>) -> u8 {
+        watcher::run(service, self.world.clone())
+    }
+
     fn systemctl(&self, root: &Path, args: &[String]) -> Answer {
         self.world().systemctl(root, args)
     }
@@ -186,6 +191,22 @@ struct Call {
 }
 
 impl Call {
+    fn of(command: &Command) -> Self {
+        let text = |word: &std::ffi::OsStr| word.to_str().unwrap().to_owned();
+        Self {
+            program: command.get_program().into(),
+            args: command.get_args().map(text).collect(),
+            variables: command
+                .get_envs()
+                .filter_map(|(name, value)| Some((text(name), text(value?))))
+                .collect(),
+        }
+    }
+
+    fn name(&self) -> String {
+        self.program.file_name().unwrap().to_str().unwrap().to_owned()
+    }
+
     /// The value of `--name value` or `--name=value`.
     fn flag(&self, name: &str) -> Option<&str> {
         let joined = || self.args.iter().find_map(|arg| arg.strip_prefix(name)?.strip_prefix('='));
@@ -204,16 +225,8 @@ impl Programs for Machine {
         stdin: Option<Vec<u8>>,
         _: Limits,
     ) -> Result<Finished, Failure> {
-        let text = |word: &std::ffi::OsStr| word.to_str().unwrap().to_owned();
-        let call = Call {
-            program: command.get_program().into(),
-            args: command.get_args().map(text).collect(),
-            variables: command
-                .get_envs()
-                .filter_map(|(name, value)| Some((text(name), text(value?))))
-                .collect(),
-        };
-        let name = text(call.program.file_name().unwrap());
+        let call = Call::of(&command);
+        let name = call.name();
         let line = format!("{} {name} {}", self.unit, call.args.join(" "));
         let replaced = {
             let mut world = locked(&self.world);
@@ -231,7 +244,7 @@ impl Programs for Machine {
             if name == "status-set" {
                 world.check_status(&call.args);
             }
-            if !line.contains("-timer-") {
+            if !line.contains("-watcher.service") {
                 world.calls.push(line);
             }
             found
@@ -239,14 +252,19 @@ impl Programs for Machine {
         let stdin = stdin.map(|bytes| String::from_utf8(bytes).unwrap());
         let answer = replaced
             .or_else(|| self.hook.call(&name, &call.args, stdin))
-            .or_else(|| locked(&self.world).run(&self.hook.root, &name, &call))
-            .ok_or_else(|| Failure::NotRun(std::io::ErrorKind::NotFound.into()))?;
-        Ok(Finished {
-            code: Some(answer.code.into()),
-            stdout: answer.stdout.into(),
-            stderr: answer.stderr.into(),
-        })
+            .or_else(|| locked(&self.world).run(&self.hook.root, &name, &call));
+        finished(answer)
     }
+}
+
+/// The result of a program with this answer, or of one that does not exist.
+fn finished(answer: Option<Answer>) -> Result<Finished, Failure> {
+    let answer = answer.ok_or_else(|| Failure::NotRun(std::io::ErrorKind::NotFound.into()))?;
+    Ok(Finished {
+        code: Some(answer.code.into()),
+        stdout: answer.stdout.into(),
+        stderr: answer.stderr.into(),
+    })
 }
 
 impl Host for Machine {

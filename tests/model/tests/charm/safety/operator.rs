@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::time::Duration;
 
-use model::Fault;
+use model::{Fault, Options};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
@@ -28,6 +28,10 @@ const HOOKS_MAX: Duration = Duration::from_secs(15);
 const OUTAGE_MAX: Duration = Duration::from_secs(150);
 /// How long the repaired application may take to become healthy. Covers the restart lock of a member that lost power.
 const RECOVERY_MAX: Duration = Duration::from_secs(330);
+/// The same limits grow by the time of this many of the slowest hooks.
+const HOOKS_IN_A_WAIT: u32 = 40;
+/// The longest outage of Juju with real processes.
+const REAL_OUTAGE_MAX: Duration = Duration::from_secs(5);
 /// Interval between checks while hooks run.
 const CHECK_EVERY: Duration = Duration::from_millis(500);
 /// Interval between update-status hooks while a wait makes no progress.
@@ -54,11 +58,16 @@ pub fn case_name(seed: u64) -> String {
 /// Runs one seed. With real processes, the steps are the same in every run, but the timing of parallel hooks is not.
 pub fn run(seed: u64) {
     let mut plan = Plan::new(seed, &Catalog::read(is_simulated()));
-    // The step would change the order of hooks in which these seeds found their faults.
+    // These would change the order of hooks in which these seeds found their faults.
     if REGRESSIONS.contains(&seed) {
-        plan.steps.retain(|(step, _)| !matches!(step, Step::ReplaceRelation));
+        plan.steps.retain(|(step, _)| {
+            !matches!(step, Step::ReplaceRelation | Step::StopAgent(..) | Step::StopController(_))
+        });
+        plan.hook_time = Options::default().hook_time;
     }
-    let etcd = Etcd::deployed_on(plan.juju, seed, plan.units, &plan.config);
+    let (juju, hook_time) = (plan.juju, plan.hook_time.clone());
+    let options = Options { seed, juju, hook_time, is_parallel: true, ..Options::default() };
+    let etcd = Etcd::deployed_as(options, plan.units, &plan.config, &[]);
     etcd.model.deploy_consumer("app", 1).unwrap();
     etcd.model.relate("app:etcd", "etcd:db").unwrap();
     let mut operator = Operator {
@@ -70,6 +79,7 @@ pub fn run(seed: u64) {
         history: History::default(),
         protection: Protection::default(),
         checked_at: Duration::ZERO,
+        stopped_agent: None,
         provider: None,
         relations: BTreeMap::new(),
         backups: tempfile::tempdir().unwrap(),
@@ -80,7 +90,10 @@ pub fn run(seed: u64) {
         operator.stage = format!("step {}", number + 1);
         operator.perform(step);
         operator.run_hooks(*hooks);
-        operator.check();
+        if !matches!(step, Step::StopAgent(..)) {
+            operator.start_agent();
+            operator.check();
+        }
     }
     operator.stage = "the repairs".into();
     plan.repairs.iter().for_each(|step| operator.perform(step));
@@ -99,6 +112,8 @@ struct Operator<'a> {
     history: History,
     protection: Protection,
     checked_at: Duration,
+    /// The unit whose agent is stopped, and for how long it stays so after the next step.
+    stopped_agent: Option<(String, Duration)>,
     provider: Option<Provider>,
     /// Relation numbers by endpoint.
     relations: BTreeMap<String, u32>,
@@ -134,6 +149,15 @@ impl Operator<'_> {
             Step::MoveLeader(unit) => model.move_leader(unit).unwrap(),
             // The unit may be gone by now.
             Step::RestartAgent(unit) => drop(model.restart_agent(unit)),
+            Step::StopAgent(unit, time) => {
+                model.stop_agent(unit).unwrap();
+                self.stopped_agent = Some((unit.clone(), *time));
+            }
+            Step::StopController(time) => {
+                model.stop_controller();
+                self.sit_out(*time);
+                model.start_controller();
+            }
             Step::Inject(unit, calls, what) => {
                 model.inject(Fault {
                     unit: unit.clone(),
@@ -175,15 +199,32 @@ impl Operator<'_> {
                 self.relations.insert(endpoint.clone(), id);
             }
             Step::Unrelate(endpoint) => match self.relations.remove(endpoint) {
-                Some(id) if self.is_forced(endpoint, id) => {
-                    model.force_remove_relation(id).unwrap()
-                }
+                Some(id) if self.is_forced(endpoint, id) => model.force_remove_relation(id).unwrap(),
                 Some(id) => model.remove_relation(id).unwrap(),
                 None => self.provider.take().unwrap().unrelate(etcd),
             },
             Step::BackupAndRestore(unit) => self.backup_and_restore(unit),
         }
         self.protection.follow_operator(etcd, self.provider.is_some());
+    }
+
+    /// Ends the outage of a stopped agent, when its time is over.
+    fn start_agent(&mut self) {
+        let Some((unit, time)) = self.stopped_agent.take() else { return };
+        self.sit_out(time);
+        // The unit may be gone by now.
+        drop(self.etcd.model.start_agent(&unit));
+    }
+
+    /// Lets an outage of Juju last for `time`, in which the agents that can still run their hooks.
+    fn sit_out(&mut self, time: Duration) {
+        let model = &self.etcd.model;
+        let until = model.elapsed() + if is_simulated() { time } else { time.min(REAL_OUTAGE_MAX) };
+        while model.elapsed() < until {
+            if !self.run_hook() {
+                model.wait(UPDATE_STATUS_EVERY);
+            }
+        }
     }
 
     /// Every other relation is removed by force. That of a certificate provider would count until all agents restart.
@@ -219,6 +260,7 @@ impl Operator<'_> {
     }
 
     fn becomes_healthy(&mut self) {
+        self.start_agent();
         self.wait(RECOVERY_MAX, |this| {
             // Juju retries a failed hook without end.
             for unit in this.etcd.units() {
@@ -234,6 +276,7 @@ impl Operator<'_> {
     /// Runs hooks until `attempt` succeeds. Panics with its last error after `limit`.
     fn wait(&mut self, limit: Duration, mut attempt: impl FnMut(&mut Self) -> Result<(), String>) {
         let model = &self.etcd.model;
+        let limit = limit + self.slowness() * HOOKS_IN_A_WAIT;
         let (began, mut updated) = (model.elapsed(), model.elapsed());
         while let Err(error) = attempt(self) {
             assert!(model.elapsed() - began < limit, "after {} s: {error}", limit.as_secs());
@@ -243,12 +286,22 @@ impl Operator<'_> {
                 is_idle = !self.run_hook();
             }
             // A hook that waits on one machine does not hold back update-status on the others.
-            if model.elapsed() - updated > if is_idle { UPDATE_STATUS_EVERY } else { HOOKS_MAX } {
+            if model.elapsed() - updated
+                > if is_idle { UPDATE_STATUS_EVERY } else { HOOKS_MAX + self.slowness() }
+            {
                 model.update_status();
                 updated = model.elapsed();
             }
             model.wait(next.saturating_sub(model.elapsed()));
         }
+    }
+
+    /// How much longer than on an idle machine the slowest hook takes. Real hooks are not slowed down.
+    fn slowness(&self) -> Duration {
+        if !is_simulated() {
+            return Duration::ZERO;
+        }
+        self.plan.hook_time.end().saturating_sub(*Options::default().hook_time.end())
     }
 
     /// Runs `count` hooks, or all. Returns true if none is left.

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 use std::fmt;
+use std::ops::RangeInclusive;
+use std::time::Duration;
 
 use model::{FaultKind, Version};
 use serde_json::{Map, Value, json};
@@ -18,6 +20,12 @@ const UNITS_MAX: usize = 4;
 /// Hooks that run at most before the next step interrupts them.
 const HOOKS_BETWEEN_MAX: u64 = 8;
 
+/// The time of the fastest hook, and the limits for the slowest, of which a seed draws one.
+const HOOK_MIN: Duration = Duration::from_millis(20);
+const HOOK_MAX_MS: [u64; 4] = [100, 1_000, 3_000, 10_000];
+/// The longest outage of an agent or the controller, in seconds.
+const OUTAGE_MAX_S: u64 = 600;
+
 /// The options that decide whether a cluster is secured, which are changed more often than the others.
 const SECURITY: [&str; 2] = ["tls", "client-cert-auth"];
 
@@ -33,6 +41,10 @@ pub enum Step {
     MoveLeader(String),
     /// Restarts Juju's agent on the unit's machine.
     RestartAgent(String),
+    /// Stops that agent before the next step, and starts it this long after that step.
+    StopAgent(String, Duration),
+    /// The controller is unreachable for this long, so the operator can do nothing meanwhile.
+    StopController(Duration),
     /// A fault in the unit's next hook, after this many tool calls.
     Inject(String, u32, FaultKind),
     /// From now on, `goal-state` fails.
@@ -55,6 +67,8 @@ pub enum Step {
 pub struct Plan {
     /// The version of Juju.
     pub juju: Version,
+    /// The range from which each hook's time is drawn.
+    pub hook_time: RangeInclusive<Duration>,
     /// The number of units to deploy.
     pub units: u32,
     /// The options to deploy with.
@@ -76,9 +90,13 @@ impl Plan {
         let mut planner =
             Planner { random, catalog, next_unit: units, state: State { up, ..State::default() } };
         let juju = if seed.is_multiple_of(2) { Version::V3_6 } else { Version::V4_0 };
+        // These draws have a sequence of their own, so that a seed's other steps do not depend on them.
+        let mut timing = Random { seed, draws: u64::MAX / 2 };
+        let hook_time = HOOK_MIN..=Duration::from_millis(HOOK_MAX_MS[timing.below(4) as usize]);
         let mut steps = Vec::new();
         for _ in 0..STEPS {
             steps.extend(planner.fault_of(juju).map(|fault| (fault, Some(0))));
+            steps.extend(outage(&mut timing, &planner.state.up).map(|outage| (outage, Some(0))));
             steps.extend(std::iter::repeat_with(|| planner.step()).flatten().next());
         }
         let State { off, invalid, related, .. } = planner.state;
@@ -88,13 +106,24 @@ impl Plan {
         repairs
             .extend(related.into_iter().filter(|name| name != "certificates").map(Step::Unrelate));
         repairs.push(Step::DropGrants(false));
-        Self { juju, units, config, steps, repairs }
+        Self { juju, hook_time, units, config, steps, repairs }
+    }
+}
+
+/// An outage of Juju, before every fourth step.
+fn outage(random: &mut Random, units: &BTreeSet<String>) -> Option<Step> {
+    let time = Duration::from_secs(random.below(OUTAGE_MAX_S));
+    match random.below(8) {
+        0 => Some(Step::StopAgent(random.pick(units)?, time)),
+        1 => Some(Step::StopController(time)),
+        _ => None,
     }
 }
 
 impl fmt::Display for Plan {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "  Juju {}, {} units, {:?}", self.juju, self.units, self.config)?;
+        writeln!(f, "  hooks take {:?}", self.hook_time)?;
         for (number, (step, hooks)) in self.steps.iter().enumerate() {
             let hooks = hooks.map_or("all".to_owned(), |count| count.to_string());
             writeln!(f, "  step {}: {step:?}, then {hooks} hooks", number + 1)?;

@@ -53,6 +53,8 @@ fn slow_member_postpones_the_restart_of_another() {
     let call = "quorate-etcd-0/admin.sock --timeout-s 15 status";
     etcd.answer(call, Some(Answer { stdout: status.to_string(), ..Answer::default() }));
     etcd.set(&[("heartbeat-interval", "150")]);
+    etcd.model.wait(std::time::Duration::from_secs(15));
+    etcd.model.drain().unwrap();
     etcd.assert_shows(UNIT, "waiting: ");
     etcd.assert_shows(UNIT, "restart postponed, etcd/1");
     etcd.answer(call, None);
