@@ -43,7 +43,8 @@ pub struct Request {
     /// The key's algorithm.
     #[serde(default)]
     pub kind: KeyKind,
-    /// For a renewal by a provider, the fingerprint of that provider's certificate which was in use when the CSR was made.
+    /// For a renewal by a provider, the fingerprint of the certificate that was in use when the CSR was made; empty if
+    /// there was none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replaces: Option<String>,
 }

@@ -140,11 +140,13 @@ pub fn request(
     store.credentials.retain(|purpose, _| needs.contains_key(purpose));
     for (purpose, mut request) in requests(needs, issuer, new) {
         let credential = store.credentials.entry(purpose).or_default();
-        if let Some(active) = &credential.active
-            && issuer == Issuer::Provider
-            && active.issuer == Issuer::Provider
-        {
-            request.replaces = Some(fingerprint(&active.certificate));
+        let active = credential.active.as_ref();
+        // The operator's renewal also gets past an expired certificate that the provider has kept for this common name.
+        let is_renewal =
+            store.is_renewal_asked || active.is_some_and(|active| active.issuer == issuer);
+        if issuer == Issuer::Provider && is_renewal {
+            request.replaces =
+                Some(active.map(|active| fingerprint(&active.certificate)).unwrap_or_default());
         }
         credential.request = Some(request);
     }

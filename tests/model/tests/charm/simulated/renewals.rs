@@ -20,7 +20,8 @@ pub fn add(suite: &mut Suite<'_>) {
         suite.scenario(),
         renewal_by_action_replaces_every_certificate,
         renewal_comes_before_any_certificate_expires,
-        renewal_by_easyrsa_survives_a_change_of_the_juju_leader
+        renewal_by_easyrsa_survives_a_change_of_the_juju_leader,
+        renewal_replaces_an_expired_certificate_that_easyrsa_has_kept
     );
 }
 
@@ -127,4 +128,24 @@ fn renewal_by_easyrsa_survives_a_change_of_the_juju_leader(juju: Version) {
         deployment.becomes_healthy();
         assert!(deployment.certificates(&next) == before, "the new leader replaced a certificate");
     }
+}
+
+/// easyrsa answers a first request with the certificate that an earlier client of that name had.
+fn renewal_replaces_an_expired_certificate_that_easyrsa_has_kept(juju: Version) {
+    let mut deployment = Deployment::new(juju, Generation::Zero, Some(LIFETIME_S));
+    let Deployment { etcd, provider, client } = &deployment;
+    etcd.model.remove_relation(*client).unwrap();
+    provider.sign_for(100 * LIFETIME_S);
+    let expired_s = etcd.unix_s() + LIFETIME_S;
+    etcd.settle("the client's certificate has expired", |etcd| {
+        provider.answer(etcd);
+        etcd.unix_s() > expired_s
+    });
+    deployment.client = etcd.model.relate("app:etcd", "etcd:db").unwrap();
+    deployment.becomes_healthy();
+    let leader = deployment.etcd.juju_leader();
+    deployment.etcd.model.run_action(&leader, "renew-certificates", &json!({})).unwrap();
+    deployment.becomes_healthy();
+    let [.., of_client] = deployment.certificates(&leader);
+    assert!(inspect(&of_client).unwrap().not_after > deployment.etcd.unix_s());
 }
