@@ -72,7 +72,7 @@ pub fn config_each_invalid_value_is_reported_with_its_fix() {
         ("source-sum", "0123456789012345678901234567890123456789", "without bin-source"),
     ] {
         etcd.model.set_config(APP, &[(option, value)]).unwrap();
-        etcd.model.drain().unwrap();
+        run_jujus_hooks(&etcd);
         let shown = etcd.model.status().units["etcd/0"].status.clone();
         let what = format!("{option}={value}: {} \"{}\"", shown.status, shown.message);
         assert_eq!(shown.status, "blocked", "{what}");
@@ -82,11 +82,16 @@ pub fn config_each_invalid_value_is_reported_with_its_fix() {
         assert_eq!(of_app.status, "blocked", "{what}: application {}", of_app.message);
         store.put("key", value);
         etcd.model.reset_config(APP, option).unwrap();
-        etcd.model.drain().unwrap();
+        run_jujus_hooks(&etcd);
         assert_eq!(etcd.what_is_wrong(), None, "{what}, and mended");
     }
     assert_eq!(main_pids(&etcd), before, "nothing was worth a restart");
     etcd.hooks_never_failed();
+}
+
+/// Unlike `drain`, does not wait for the watcher: an option's status must not depend on it.
+fn run_jujus_hooks(etcd: &Etcd) {
+    etcd.eventually("no hook is pending", || (!etcd.model.step()).then_some(()));
 }
 
 /// A unit that is deployed with an invalid configuration waits for a valid one.
