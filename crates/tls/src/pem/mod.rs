@@ -15,9 +15,14 @@ const BEGIN: &str = "-----BEGIN ";
 const END: &str = "-----END ";
 const DASHES: &str = "-----";
 
-/// Text that shows, outside a block, that a block has lost a marker or the marker's dashes.
-const MARKER_FRAGMENTS: [&str; 5] =
-    ["-----BEG", END, "BEGIN CERTIFICATE", "BEGIN X509 CRL", "BEGIN PUBLIC KEY"];
+/// Text that shows, anywhere outside a block and in any case, that a block has lost a marker.
+const MARKER_FRAGMENTS: [&str; 2] = ["-----BEG", END];
+
+/// The first words of a line that is a marker without its dashes.
+const MARKER_WORDS: [&str; 3] = ["BEGIN CERTIFICATE", "BEGIN X509 CRL", "BEGIN PUBLIC KEY"];
+
+/// A block behind one of these is not read. A CA that someone has commented out must not be trusted.
+const COMMENT_SIGNS: [char; 3] = ['#', ';', '/'];
 
 /// Why a text is not valid PEM. No variant holds a block's content, which may be a key.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -72,7 +77,7 @@ pub fn blocks(file: &[u8]) -> Result<Vec<Block>, PemError> {
 }
 
 /// Returns all blocks of any type, in order; empty if the text has no PEM markers. A block may begin anywhere in a
-/// line. Text between blocks and blocks that are commented out with `#` are skipped.
+/// line. Text between blocks and blocks that are commented out are skipped.
 ///
 /// # Errors
 ///
@@ -122,7 +127,11 @@ fn block_at(text: &str, start: usize, line: usize) -> Option<Block> {
 /// Rejects the remains of a block in text that starts on `first_line` and is outside all blocks.
 fn check_between(text: &str, first_line: usize) -> Result<(), PemError> {
     let has_fragment = |line: &str| {
-        !line.trim_start().starts_with('#') && MARKER_FRAGMENTS.iter().any(|it| line.contains(it))
+        let line = line.trim_start().to_ascii_uppercase();
+        let words = line.trim_start_matches(|character: char| !character.is_ascii_alphanumeric());
+        let is_marker = MARKER_FRAGMENTS.iter().any(|fragment| line.contains(fragment))
+            || MARKER_WORDS.iter().any(|marker| words.starts_with(marker));
+        is_marker && !line.starts_with(COMMENT_SIGNS)
     };
     match text.lines().position(|line| line.split('\r').any(has_fragment)) {
         Some(index) => Err(PemError::Damaged { line: first_line + index }),
@@ -130,8 +139,11 @@ fn check_between(text: &str, first_line: usize) -> Result<(), PemError> {
     }
 }
 
-/// Whether only `#` precedes a marker in its line. A comment with words may be the last line of a concatenated file.
+/// Whether only comment signs precede a marker in its line. A comment with words may be the last line of a concatenated file.
 fn is_commented_out(before: &str) -> bool {
-    let above = before.trim_end_matches(['#', ' ', '\t']);
-    before[above.len()..].contains('#') && (above.is_empty() || above.ends_with(['\r', '\n']))
+    let above = before.trim_end_matches(|character| {
+        COMMENT_SIGNS.contains(&character) || matches!(character, ' ' | '\t')
+    });
+    before[above.len()..].contains(COMMENT_SIGNS)
+        && (above.is_empty() || above.ends_with(['\r', '\n']))
 }

@@ -86,6 +86,8 @@ fn invalid_block_is_rejected_with_its_line_number() {
         (ONE.trim_end_matches('-').to_owned(), 1),
         (format!("{ONE}\n{}", TWO.replace("-----", "–")), 5),
         (ONE.replace("-----", "---"), 1),
+        (ONE.replace("-----", ""), 1),
+        (format!("{ONE}\n{}", TWO.to_lowercase()), 5),
         (ONE.replace("-----", "----- "), 1),
         (ONE.replace("T25l", "T2*l"), 1),
         (ONE.replace('\n', "\\n"), 1),
@@ -132,4 +134,18 @@ fn encrypted_key_is_detected_from_its_headers() {
     let found = blocks(text.as_bytes()).unwrap();
     assert_eq!((found.len(), found[0].is_encrypted, &*found[0].der), (1, true, &b"One"[..]));
     assert!(!format!("{found:?}").contains("79"), "contents are not shown");
+}
+
+#[test]
+fn block_behind_any_comment_sign_is_not_read_and_prose_is_no_marker() {
+    for sign in ["# ", "; ", "// "] {
+        for separator in [" ".to_owned(), format!("\n{sign}")] {
+            let commented = ONE.replace('\n', &separator);
+            let text =
+                format!("Each CA follows its BEGIN CERTIFICATE line\n{sign}{commented}\n{TWO}");
+            let labels = Vec::from_iter(parse(&text).unwrap().into_iter().map(|block| block.label));
+            assert_eq!(labels, ["X509 CRL"], "{text}");
+        }
+        assert!(parse(&format!("{sign}{ONE}")).is_err(), "only the first line is a comment");
+    }
 }
