@@ -243,7 +243,7 @@ impl Limit {
         format!("{}/{}", self.values.to_text(), self.target.to_text())
     }
 
-    /// The inverse of [`Self::to_text`]. Does not [`Self::check`] the limit, and accepts other spellings.
+    /// The inverse of [`Self::to_text`]. Does not [`Self::check`] the limit, and accepts other spellings of the values.
     pub fn from_text(text: &str) -> Option<Self> {
         let (values, target) = text.split_once('/')?;
         Some(Self {

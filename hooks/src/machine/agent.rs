@@ -90,12 +90,12 @@ impl Agent<'_> {
     /// Code `taken` when another member holds the lock.
     pub fn take_lock(&self, name: &str, ttl: Duration) -> Result<(), AgentError> {
         let ttl_s = ttl.as_secs().to_string();
-        self.ask(&["turn", "take", name, "--ttl-s", &ttl_s], REQUEST_TIMEOUT).map(drop)
+        self.ask(&["lock", "take", name, "--ttl-s", &ttl_s], REQUEST_TIMEOUT).map(drop)
     }
 
     /// Releases the lock. If that fails, the lock expires after its TTL.
     pub fn release_lock(&self, name: &str) {
-        self.0.tolerate(self.ask(&["turn", "release", name], REQUEST_TIMEOUT));
+        self.0.tolerate(self.ask(&["lock", "release", name], REQUEST_TIMEOUT));
     }
 
     /// Compacts the history up to `revision`, or the current revision.

@@ -17,7 +17,7 @@ impl Node {
         self.shared.condition()
     }
 
-    /// The condition that another member has just reported; `None` if it is silent or runs a release before 0.5.
+    /// The condition that another member has just reported; `None` if it is silent.
     pub fn peer_condition(&self, id: MemberId) -> Option<Condition> {
         self.shared.peer_condition(id.0)
     }
@@ -38,7 +38,7 @@ impl Node {
     }
 
     /// Whether the disks of member `id`, which may be this member, can store the entries so far and `further_bytes` more,
-    /// and keep their reserve. A cautious estimate, which the member's next report corrects. True for a release before 0.6.
+    /// and keep their reserve. A cautious estimate, which the member's next report corrects. True before its first report.
     pub fn has_headroom(&self, id: MemberId, further_bytes: u64) -> bool {
         self.shared.has_headroom(id.0, further_bytes)
     }

@@ -9,13 +9,12 @@ use super::file::NAME;
 use super::survey::Survey;
 use crate::model::failure::Failure;
 
-/// Checks what each host runs, and what it would run. The package's fields must have been read.
+/// Checks what each wanted host runs, and what it would run. The package's fields must have been read.
 pub fn check(deployment: &Deployment, survey: &Survey) -> Result<(), Failure> {
     let mut problems = Vec::new();
-    for report in survey.reports.iter().filter(|report| report.is_ours || report.is_wanted) {
+    for report in survey.reports.iter().filter(|report| report.is_wanted) {
         let running = report.facts.member.status.as_ref().map(|status| status.version.as_str());
         let next = match &deployment.package {
-            _ if !report.is_wanted => None,
             Some(Package { fields: Some(fields), .. }) => Some(fields.version.as_str()),
             _ => report.facts.installation.version.as_deref(),
         };
@@ -31,7 +30,7 @@ fn problem(running: Option<&str>, next: Option<&str>) -> Option<String> {
     {
         return Some(format!(
             "it runs Quorate {version}; upgrade through {PREVIOUS_RELEASE} with the quoratectl of that release, or \
-             stop all members for the upgrade"
+             stop all members of that version for the upgrade"
         ));
     }
     if let Some(version) = next

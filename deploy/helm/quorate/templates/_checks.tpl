@@ -126,15 +126,15 @@ Takes (list $ STATEFULSET), which may be empty. Members reject a peer that is ol
 release is the image's tag, or the chart's if the tag is no version. Stopped members may skip releases.
 */}}
 {{- define "quorate.checkWindow" -}}
-{{- $outdated := "^0\\.[1-5]\\.0$" }}
+{{- $outdated := "^v?0\\.[1-5]\\.0($|-)" }}
 {{- $tag := (first .).Values.image.tag | default "" | toString }}
-{{- if regexMatch $outdated $tag }}
+{{- if and (regexMatch $outdated $tag) (not (first .).Values.image.digest) }}
 image.tag: this chart cannot run Quorate {{ $tag }}; remove this value, or name 0.6 or later
 {{- end }}
 {{- $running := last . }}
 {{- $version := dig "metadata" "labels" "app.kubernetes.io/version" "" $running }}
 {{- range dig "spec" "template" "spec" "containers" list $running }}
-{{- if eq .name "etcd" }}{{ $version = regexFind ":[0-9]+\\.[0-9]+\\.[0-9]+(@|$)" .image | trimAll ":@" | default $version }}{{ end }}
+{{- if eq .name "etcd" }}{{ $version = regexFind ":v?[0-9]+\\.[0-9]+\\.[0-9]+(-[^@]*)?(@|$)" .image | trimAll ":@" | default $version }}{{ end }}
 {{- end }}
 {{- if and (regexMatch $outdated $version) (dig "status" "replicas" 0 $running) }}
 StatefulSet {{ $running.metadata.name }} runs Quorate {{ $version }}; upgrade through the chart and image of 0.6 first, as docs/guide/upgrade.md describes

@@ -73,7 +73,7 @@ impl World {
                     refusal("failed-precondition")
                 };
             }
-            ["turn", "take", lock, "--ttl-s", ttl_s] => {
+            ["lock", "take", lock, "--ttl-s", ttl_s] => {
                 if let Some((holder, _)) =
                     cluster.locks.get(*lock).filter(|(holder, _)| holder != own)
                 {
@@ -88,7 +88,7 @@ impl World {
                 );
                 return success(&json!({ "holder": own }));
             }
-            ["turn", "release", lock] => {
+            ["lock", "release", lock] => {
                 cluster.locks.retain(|other, (holder, _)| other != lock || holder != own);
                 return success(&json!({}));
             }
