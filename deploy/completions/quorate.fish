@@ -144,7 +144,7 @@ complete -c quorate -n "__fish_quorate_needs_command" -l tls-min-version -d 'Min
 TLS1.3\t''"
 complete -c quorate -n "__fish_quorate_needs_command" -l tls-max-version -d 'Maximum TLS version; empty means the newest supported.' -r -f -a "TLS1.2\t''
 TLS1.3\t''"
-complete -c quorate -n "__fish_quorate_needs_command" -l cors -d 'Origins allowed to call the HTTP API (CORS); * allows all.' -r -f
+complete -c quorate -n "__fish_quorate_needs_command" -l cors -d 'Origins allowed to call the HTTP API (CORS); * allows all. By default all are allowed with authentication, and none without.' -r -f
 complete -c quorate -n "__fish_quorate_needs_command" -l host-whitelist -d 'Host names allowed in HTTP requests; * allows all.' -r -f
 complete -c quorate -n "__fish_quorate_needs_command" -l auth-token -d 'Type of auth token: simple, or jwt,sign-method=<method>,priv-key=<file>,pub-key=<file>,ttl=<duration>.' -r -f
 complete -c quorate -n "__fish_quorate_needs_command" -l bcrypt-cost -d 'The bcrypt cost factor for hashing passwords.' -r -f
@@ -302,7 +302,7 @@ complete -c quorate -n "__fish_quorate_using_subcommand boot" -l tls-min-version
 TLS1.3\t''"
 complete -c quorate -n "__fish_quorate_using_subcommand boot" -l tls-max-version -d 'Maximum TLS version; empty means the newest supported.' -r -f -a "TLS1.2\t''
 TLS1.3\t''"
-complete -c quorate -n "__fish_quorate_using_subcommand boot" -l cors -d 'Origins allowed to call the HTTP API (CORS); * allows all.' -r -f
+complete -c quorate -n "__fish_quorate_using_subcommand boot" -l cors -d 'Origins allowed to call the HTTP API (CORS); * allows all. By default all are allowed with authentication, and none without.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand boot" -l host-whitelist -d 'Host names allowed in HTTP requests; * allows all.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand boot" -l auth-token -d 'Type of auth token: simple, or jwt,sign-method=<method>,priv-key=<file>,pub-key=<file>,ttl=<duration>.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand boot" -l bcrypt-cost -d 'The bcrypt cost factor for hashing passwords.' -r -f
@@ -451,7 +451,7 @@ complete -c quorate -n "__fish_quorate_using_subcommand check" -l tls-min-versio
 TLS1.3\t''"
 complete -c quorate -n "__fish_quorate_using_subcommand check" -l tls-max-version -d 'Maximum TLS version; empty means the newest supported.' -r -f -a "TLS1.2\t''
 TLS1.3\t''"
-complete -c quorate -n "__fish_quorate_using_subcommand check" -l cors -d 'Origins allowed to call the HTTP API (CORS); * allows all.' -r -f
+complete -c quorate -n "__fish_quorate_using_subcommand check" -l cors -d 'Origins allowed to call the HTTP API (CORS); * allows all. By default all are allowed with authentication, and none without.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand check" -l host-whitelist -d 'Host names allowed in HTTP requests; * allows all.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand check" -l auth-token -d 'Type of auth token: simple, or jwt,sign-method=<method>,priv-key=<file>,pub-key=<file>,ttl=<duration>.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand check" -l bcrypt-cost -d 'The bcrypt cost factor for hashing passwords.' -r -f
@@ -686,7 +686,7 @@ complete -c quorate -n "__fish_quorate_using_subcommand recover" -l tls-min-vers
 TLS1.3\t''"
 complete -c quorate -n "__fish_quorate_using_subcommand recover" -l tls-max-version -d 'Maximum TLS version; empty means the newest supported.' -r -f -a "TLS1.2\t''
 TLS1.3\t''"
-complete -c quorate -n "__fish_quorate_using_subcommand recover" -l cors -d 'Origins allowed to call the HTTP API (CORS); * allows all.' -r -f
+complete -c quorate -n "__fish_quorate_using_subcommand recover" -l cors -d 'Origins allowed to call the HTTP API (CORS); * allows all. By default all are allowed with authentication, and none without.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand recover" -l host-whitelist -d 'Host names allowed in HTTP requests; * allows all.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand recover" -l auth-token -d 'Type of auth token: simple, or jwt,sign-method=<method>,priv-key=<file>,pub-key=<file>,ttl=<duration>.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand recover" -l bcrypt-cost -d 'The bcrypt cost factor for hashing passwords.' -r -f
@@ -837,7 +837,7 @@ complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l tls-min-ve
 TLS1.3\t''"
 complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l tls-max-version -d 'Maximum TLS version; empty means the newest supported.' -r -f -a "TLS1.2\t''
 TLS1.3\t''"
-complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l cors -d 'Origins allowed to call the HTTP API (CORS); * allows all.' -r -f
+complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l cors -d 'Origins allowed to call the HTTP API (CORS); * allows all. By default all are allowed with authentication, and none without.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l host-whitelist -d 'Host names allowed in HTTP requests; * allows all.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l auth-token -d 'Type of auth token: simple, or jwt,sign-method=<method>,priv-key=<file>,pub-key=<file>,ttl=<duration>.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l bcrypt-cost -d 'The bcrypt cost factor for hashing passwords.' -r -f

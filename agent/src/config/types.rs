@@ -228,7 +228,7 @@ pub struct Keepalive {
 /// HTTP on the client addresses.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Web {
-    /// Allowed CORS origins. An empty list, or one with `*`, allows all.
+    /// Allowed CORS origins; `*` allows all. An empty list allows all only with authentication.
     pub origins: Vec<String>,
     /// Allowed host names for requests without TLS. An empty list, or one with `*`, allows all.
     pub hosts: Vec<String>,

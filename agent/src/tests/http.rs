@@ -46,6 +46,23 @@ async fn cors_allows_any_origin_on_every_response() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn page_of_another_origin_writes_only_if_cors_allows_it() {
+    let page = [("origin", "https://shop.example"), ("content-type", "text/plain")];
+    for (flags, is_obeyed) in
+        [(&[][..], false), (&["--cors=https://other.example"], false), (&["--cors=*"], true)]
+    {
+        let member = TestMember::start(flags).await;
+        let key = r#"{"key":"aw=="}"#;
+        let (status, headers, _) = member.http_with(Method::POST, "/v3/kv/put", &page, key).await;
+        assert_eq!(status, if is_obeyed { 200 } else { 403 }, "{flags:?}");
+        assert_eq!(headers.contains_key("access-control-allow-origin"), is_obeyed);
+        let (status, _, found) = member.http_with(Method::POST, "/v3/kv/range", &[], key).await;
+        assert_eq!((status, found.contains("kvs")), (200, is_obeyed), "{found}");
+        member.running.stop().await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_version_is_decided_by_the_leader() {
     let member = TestMember::start(&[]).await;
     let expected = r#"{"etcdserver":"3.7.1","etcdcluster":"3.7.0","storage":"3.7.0"}"#;

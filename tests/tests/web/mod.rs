@@ -182,7 +182,8 @@ async fn unknown_paths_are_not_found(server: Server) {
 }
 
 async fn cors_headers_are_always_there(server: Server) {
-    let (_cluster, address) = one(&server).await;
+    let cluster = Cluster::start(&server, ClusterConfig::of(1).flag("--cors=*")).await;
+    let address = cluster.members[0].client_address();
     let request = WebRequest::get(&address, "/version").header("origin", "http://example.test");
     let page = fetch(request).await.unwrap();
     assert_eq!(page.headers["access-control-allow-methods"], "POST, GET, OPTIONS, PUT, DELETE");

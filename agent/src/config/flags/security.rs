@@ -56,8 +56,9 @@ pub(super) const SECURITY: &[Flag] = &[
         "Minimum TLS version."),
     Flag::new("tls-max-version", Kind::Choice(&["", "TLS1.2", "TLS1.3"]), "", Works,
         "Maximum TLS version; empty means the newest supported."),
-    Flag::new("cors", Kind::List, "*", Works,
-        "Origins allowed to call the HTTP API (CORS); * allows all."),
+    Flag::new("cors", Kind::List, "", Works,
+        "Origins allowed to call the HTTP API (CORS); * allows all. By default all are allowed with \
+         authentication, and none without."),
     Flag::new("host-whitelist", Kind::List, "*", Works,
         "Host names allowed in HTTP requests; * allows all."),
 ];

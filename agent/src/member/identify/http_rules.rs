@@ -69,13 +69,19 @@ impl Allowlist {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Access {
     origins: Allowlist,
+    /// `--cors` is given, so `origins` is the operator's choice.
+    are_origins_chosen: bool,
     hosts: Allowlist,
 }
 
 impl Access {
     /// Builds the allowlists from the values of the two flags.
     pub fn new(origins: &[String], hosts: &[String]) -> Self {
-        Self { origins: Allowlist::new(origins), hosts: Allowlist::new(hosts) }
+        Self {
+            origins: Allowlist::new(origins),
+            are_origins_chosen: !origins.is_empty(),
+            hosts: Allowlist::new(hosts),
+        }
     }
 
     /// Returns the request's host name if it is not allowed. This detects DNS rebinding, where a web page
@@ -83,6 +89,18 @@ impl Access {
     pub fn foreign_host<B>(&self, request: &Request<B>) -> Option<String> {
         let host = host_of(request);
         (!self.hosts.include(host)).then(|| host.to_owned())
+    }
+
+    /// Whether a web page of another origin has sent the request, and `--cors` does not allow that origin. A browser
+    /// sends a plain POST or opens a WebSocket without asking first, so withholding the CORS headers stops no write.
+    pub fn is_from_foreign_page<B>(&self, request: &Request<B>) -> bool {
+        let Some(origin) = request.headers().get(ORIGIN) else { return false };
+        let Ok(origin) = origin.to_str() else { return true };
+        if self.are_origins_chosen && self.origins.include(origin) {
+            return false;
+        }
+        let authority = origin.split_once("://").map(|(_, authority)| authority);
+        !authority.is_some_and(|authority| authority.eq_ignore_ascii_case(authority_of(request)))
     }
 
     /// Adds the CORS response headers if the request's origin is allowed.
@@ -103,11 +121,15 @@ impl Access {
     }
 }
 
-/// The request's host without the port. HTTP/2 carries it in the URI's authority.
-fn host_of<B>(request: &Request<B>) -> &str {
+/// The request's host and port. HTTP/2 carries them in the URI.
+fn authority_of<B>(request: &Request<B>) -> &str {
     let header = request.headers().get(HOST).and_then(|host| host.to_str().ok());
-    let host = header.or_else(|| request.uri().authority().map(Authority::as_str));
-    let host = host.unwrap_or_default();
+    header.or_else(|| request.uri().authority().map(Authority::as_str)).unwrap_or_default()
+}
+
+/// The request's host without the port.
+fn host_of<B>(request: &Request<B>) -> &str {
+    let host = authority_of(request);
     let name = match host.rsplit_once(':') {
         // A colon within brackets, or one of several, belongs to an IPv6 address.
         Some((name, port)) if !port.ends_with(']') && !is_bare_v6(name) => name,
@@ -149,6 +171,19 @@ mod tests {
         assert_eq!(origin(&some, Some("http://b")).as_deref(), Some("http://b"));
         assert_eq!(origin(&some, Some("http://c")), None);
         assert_eq!(origin(&some, None), None);
+    }
+
+    #[test]
+    fn page_is_foreign_unless_it_has_our_origin_or_a_chosen_one() {
+        let is_foreign = |origins: &[&str], origin: &str| {
+            let request = Request::builder().header(HOST, "a:2379").header(ORIGIN, origin);
+            access(origins, &[]).is_from_foreign_page(&request.body(()).expect("a request"))
+        };
+        for other in ["https://shop.example", "http://a:8080", "http://a", "null", "a:2379", ""] {
+            assert!(is_foreign(&[], other) && is_foreign(&["http://b"], other), "{other}");
+            assert!(!is_foreign(&["*"], other), "{other}");
+        }
+        assert!(!is_foreign(&[], "http://A:2379") && !is_foreign(&["http://b"], "http://b"));
     }
 
     #[test]

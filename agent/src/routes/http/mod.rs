@@ -84,6 +84,11 @@ fn refusal(
     connection: &Connection,
     request: &Request<Incoming>,
 ) -> Option<Response<Answer>> {
+    let is_open = !member.store.auth_is_enabled() && connection.common_name.is_none();
+    if is_open && member.web.access.is_from_foreign_page(request) {
+        let line = "a web page of another origin may not use a member without authentication; add the origin to --cors";
+        return Some(reply::error(StatusCode::FORBIDDEN, line));
+    }
     // TLS prevents DNS rebinding: the attacker's host name would not match our certificate.
     if connection.is_secure {
         return None;
