@@ -2,7 +2,7 @@
 
 use std::fs;
 use std::io;
-use std::os::unix::fs::{FileExt, OpenOptionsExt};
+use std::os::unix::fs::{FileExt, OpenOptionsExt, PermissionsExt};
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -10,6 +10,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use rustix::fs::OFlags;
 
 use super::{File, Fs};
+
+/// The bits of a mode that apply to users other than the owner and its group.
+const OTHER_USERS: u32 = 0o007;
 
 /// The `statfs` types of btrfs, ZFS, bcachefs and NILFS.
 const COPY_ON_WRITE_TYPES: [u32; 4] = [0x9123_683e, 0x2fc1_2fc1, 0xca45_1a4e, 0x3434];
@@ -34,13 +37,18 @@ impl Fs for Disk {
     }
 
     fn create(&self, path: &Path) -> io::Result<Arc<dyn File>> {
-        let file =
-            fs::OpenOptions::new().read(true).write(true).create(true).truncate(true).open(path)?;
+        let file = super::private().read(true).create(true).truncate(true).open(path)?;
         Ok(Arc::new(DiskFile::new(file, path)))
     }
 
     fn open(&self, path: &Path) -> io::Result<Arc<dyn File>> {
         let file = fs::OpenOptions::new().read(true).write(true).open(path)?;
+        // Segments of the raft log are recycled, so an old one would keep its mode forever.
+        let mode = file.metadata()?.permissions().mode();
+        if mode & OTHER_USERS != 0 {
+            // Some file systems have no modes, and the file may have another owner.
+            let _ = file.set_permissions(fs::Permissions::from_mode(mode & !OTHER_USERS));
+        }
         Ok(Arc::new(DiskFile::new(file, path)))
     }
 

@@ -5,6 +5,7 @@ mod disk;
 
 use std::io;
 use std::os::fd::RawFd;
+use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -55,6 +56,13 @@ pub trait Fs: Send + Sync {
     fn sync_dir(&self, directory: &Path) -> io::Result<()>;
     /// Bytes that files in the directory may grow by, less a margin on a copy-on-write file system.
     fn free_bytes(&self, directory: &Path) -> u64;
+}
+
+/// Options to write a file that, if they create it, only its owner can read: data files hold every secret of the cluster.
+pub fn private() -> std::fs::OpenOptions {
+    let mut options = std::fs::OpenOptions::new();
+    options.write(true).mode(0o600);
+    options
 }
 
 /// Whether an operation failed because the disk is full or the user's disk quota is exceeded.

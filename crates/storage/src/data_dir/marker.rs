@@ -116,6 +116,8 @@ pub(super) fn database_of_etcd(path: &Path) -> PathBuf {
 
 #[cfg(test)]
 mod tests {
+    use std::os::unix::fs::PermissionsExt;
+
     use store::MemberId;
     use tempfile::TempDir;
 
@@ -130,6 +132,25 @@ mod tests {
         data.open_log(None, LogOptions::new("")).unwrap().0.close();
         Backend::open(BackendOptions::new(data.database_directory())).unwrap().close();
         (data, place.path().join("member/snap/db"))
+    }
+
+    #[test]
+    fn other_users_can_read_no_data_file_and_an_old_segment_is_closed_to_them() {
+        let place = tempfile::tempdir().unwrap();
+        let (data, _) = unmarked(&place);
+        let files =
+            |directory: PathBuf| fs::read_dir(directory).unwrap().map(|it| it.unwrap().path());
+        let is_segment = |path: &PathBuf| path.extension().is_some_and(|it| it == "wal");
+        let segment = files(data.log_directory()).find(is_segment).unwrap();
+        fs::set_permissions(segment, fs::Permissions::from_mode(0o644)).unwrap();
+        data.open_log(None, LogOptions::new("")).unwrap().0.close();
+        let _open = Backend::open(BackendOptions::new(data.database_directory())).unwrap();
+        let identity = place.path().join("member/identity");
+        let data_files = files(data.log_directory()).filter(is_segment);
+        for file in data_files.chain(files(data.database_directory())).chain([identity]) {
+            let mode = fs::metadata(&file).unwrap().permissions().mode();
+            assert_eq!(mode & 0o007, 0, "{}", file.display());
+        }
     }
 
     #[test]

@@ -19,7 +19,7 @@ const FILE_BYTES_MAX: u64 = 16 << 20;
 /// leaves either the old or the new content.
 pub(super) fn write(path: &Path, text: &str) -> Result<(), DataDirError> {
     let sealed = format!("{text}{CHECKSUM}{:08x}\n", crc32c::crc32c(text.as_bytes()));
-    files::replace(path, sealed.as_bytes(), Access::Masked(0o666))
+    files::replace(path, sealed.as_bytes(), Access::Masked(0o600))
         .map_err(|error| DataDirError::io("writing", path, &error))
 }
 

@@ -51,5 +51,6 @@ impl Backend {
 /// Unlike [`fs::copy`], leaves the copy writable when the original is read-only.
 fn copy_contents(from: &Path, to: &Path) -> io::Result<()> {
     bounded::check_regular_file(from, u64::MAX)?;
-    io::copy(&mut fs::File::open(from)?, &mut fs::File::create_new(to)?).map(drop)
+    io::copy(&mut fs::File::open(from)?, &mut host::files::private().create_new(true).open(to)?)
+        .map(drop)
 }

@@ -73,8 +73,10 @@ impl Backend {
         let copy = files::state_path(to, number);
         for (from, to) in [(path.clone(), copy.clone()), (wal_path(&path), wal_path(&copy))] {
             // `fs::copy` would also set the mode, which some file systems refuse.
-            let copied = fs::File::open(&from)
-                .and_then(|mut file| std::io::copy(&mut file, &mut fs::File::create(&to)?));
+            let copied = fs::File::open(&from).and_then(|mut file| {
+                let mut copy = host::files::private().create(true).truncate(true).open(&to)?;
+                std::io::copy(&mut file, &mut copy)
+            });
             match copied {
                 Err(error) if error.kind() == std::io::ErrorKind::NotFound && from != path => {}
                 Err(error) => return Err(BackendError::io("copying", &from, error)),

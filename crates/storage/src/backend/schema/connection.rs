@@ -68,6 +68,9 @@ fn connect(path: &Path, flags: OpenFlags) -> rusqlite::Result<Connection> {
 
 /// Makes a database file with empty tables. Nothing is synced until the caller does so.
 pub(crate) fn create(path: &Path) -> rusqlite::Result<Tables> {
+    // SQLite would create the file for all users to read, and gives the write-ahead file the same mode. If this fails,
+    // so does SQLite, and reports the cause.
+    drop(host::files::private().create_new(true).open(path));
     let connection =
         connect(path, OpenFlags::SQLITE_OPEN_READ_WRITE | OpenFlags::SQLITE_OPEN_CREATE)?;
     // These three settings must be in the file before the first table is created.

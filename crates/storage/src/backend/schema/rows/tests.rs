@@ -1,7 +1,5 @@
 //! Tests of the disk space that records use, and of both table layouts.
 
-use std::path::Path;
-
 use rusqlite::{Connection, OpenFlags};
 use store::{Change, History, Revision};
 use tempfile::TempDir;
@@ -29,7 +27,8 @@ fn count(connection: &Connection, pragma: &str) -> i64 {
 fn records_of_every_size_share_pages() {
     let sizes = (100..1_000).step_by(100).chain((1_000..11_000).step_by(250));
     for value_bytes in sizes.chain((12_000..=100_000).step_by(8_000)) {
-        let connection = schema::create(Path::new(":memory:")).unwrap();
+        let place = directory();
+        let connection = schema::create(&place.path().join("rows.db")).unwrap();
         let empty = count(&connection, "page_count");
         connection.execute_batch("BEGIN").unwrap();
         let rows = (600_000 / value_bytes as i64).max(20);
@@ -47,7 +46,8 @@ fn records_of_every_size_share_pages() {
 /// Regression test: with 10 GB of 4 KiB values, finding one row read 27 pages from the disk.
 #[test]
 fn rows_of_version_have_no_overflow_pages() {
-    let connection = schema::create(Path::new(":memory:")).unwrap();
+    let place = directory();
+    let connection = schema::create(&place.path().join("rows.db")).unwrap();
     for (main, value_bytes) in (1..).zip((0..13_000).step_by(37).chain([1 << 20])) {
         let revision = Revision::new(i64::MAX / 4 + main, 1 << 20);
         insert(&connection, revision, schema::KIND_PUT, &record(main, value_bytes)).unwrap();
@@ -62,7 +62,8 @@ fn rows_of_version_have_no_overflow_pages() {
 fn records_just_above_a_row_leave_version_small_and_fill_their_pages() {
     const ROWS: usize = 1_200;
     for record_bytes in [977, 1_050, 2_000, 2_100] {
-        let connection = schema::create(Path::new(":memory:")).unwrap();
+        let place = directory();
+        let connection = schema::create(&place.path().join("rows.db")).unwrap();
         let empty = count(&connection, "page_count");
         // The IDs of a cluster that has written for years.
         connection.execute_batch("BEGIN; INSERT INTO tail VALUES(1 << 34, x'')").unwrap();
