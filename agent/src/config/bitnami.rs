@@ -43,6 +43,9 @@ const KNOWN: [&str; 9] = [
 const IMAGE_VARIABLE: &str = "QUORATE_UID";
 /// The image does not contain this directory, so it exists only if a volume is mounted there or below.
 const VOLUME: &str = "/bitnami/etcd";
+/// The image contains this directory, so only the list of mounts shows a volume there.
+const OWN_VOLUME: &str = "/var/lib/quorate";
+const MOUNTS: &str = "/proc/self/mounts";
 const SNAPSHOT_DIRECTORY_DEFAULT: &str = "/init-snapshot";
 const CLIENT_URL_DEFAULTS: [(&str, &str); 2] = [
     ("listen-client-urls", "http://0.0.0.0:2379"),
@@ -87,10 +90,23 @@ impl Bitnami<'_> {
         // etcd's default directory wins if it exists: a member must never lose sight of its data.
         let etcd_default = format!("{}.etcd", settings.text("name").unwrap_or("default"));
         let has_data_dir = settings.text("data-dir").is_some_and(|path| !path.is_empty());
-        if !has_data_dir && self.exists(VOLUME) && !self.exists(&etcd_default) {
-            settings.insert("data-dir", format!("{VOLUME}/data"), Source::Image("data-dir"));
+        if !has_data_dir
+            && !self.exists(&etcd_default)
+            && let Some(directory) = self.directory_on_volume()
+        {
+            settings.insert("data-dir", directory, Source::Image("data-dir"));
         }
         Ok(())
+    }
+
+    /// The data directory on a mounted volume, if the container has one at a known place.
+    fn directory_on_volume(&self) -> Option<String> {
+        if self.exists(VOLUME) {
+            return Some(format!("{VOLUME}/data"));
+        }
+        let mounts = (self.read_file)(MOUNTS.as_ref()).ok()?;
+        let mut mount_points = mounts.lines().filter_map(|mount| mount.split(' ').nth(1));
+        mount_points.any(|path| path == OWN_VOLUME).then(|| OWN_VOLUME.to_owned())
     }
 
     /// Applies the variables that have no flag.

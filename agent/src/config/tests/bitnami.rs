@@ -73,6 +73,12 @@ fn mounted_volume_is_the_default_data_directory_in_the_image() {
     };
     assert_eq!(data_dir(&[], &[IMAGE], &[VOLUME]), "/bitnami/etcd/data");
     assert_eq!(data_dir(&["boot"], &[IMAGE], &[VOLUME]), "/bitnami/etcd/data");
+    let mounts =
+        ("/proc/self/mounts", "overlay / overlay rw 0 0\n/dev/sdb /var/lib/quorate ext4 rw 0 0\n");
+    assert_eq!(data_dir(&["boot"], &[IMAGE], &[mounts]), "/var/lib/quorate");
+    assert_eq!(data_dir(&[], &[IMAGE], &[mounts, VOLUME]), "/bitnami/etcd/data");
+    assert_eq!(data_dir(&[], &[IMAGE], &[mounts, ("default.etcd", "")]), "default.etcd");
+    assert_eq!(data_dir(&[], &[], &[mounts]), "default.etcd");
     assert_eq!(data_dir(&["--data-dir=/d"], &[IMAGE], &[VOLUME]), "/d");
     assert_eq!(data_dir(&[], &[IMAGE], &[]), "default.etcd");
     assert_eq!(data_dir(&[], &[], &[VOLUME]), "default.etcd");
