@@ -15,8 +15,8 @@ const FILE_BYTES_MAX: u64 = 64 << 10;
 /// Maximum number of seeds per round; the rest are ignored.
 const SEEDS_MAX: usize = 64;
 
-/// The first word of a line with a removed member's name.
-const REMOVED: &str = "#!removed";
+/// The word after `#!` that the names of removed members follow.
+const REMOVED: &str = "removed";
 
 /// Returns a source of the seeds from the flag and from the file, which is reread on every call.
 ///
@@ -27,7 +27,7 @@ pub fn source(seeds: &JoinSeeds) -> SeedSource {
     let file = seeds.file.clone().map(SeedsFile::new);
     Arc::new(move || {
         let mut all = urls.clone();
-        all.extend(file.as_ref().map(SeedsFile::read).unwrap_or_default());
+        all.extend(file.iter().flat_map(|file| file.read().urls));
         let mut seen = std::collections::HashSet::new();
         all.retain(|url| seen.insert(url.clone()));
         all.truncate(SEEDS_MAX);
@@ -44,7 +44,7 @@ pub fn removed_names(seeds: &JoinSeeds) -> Option<Arc<dyn RemovedNames>> {
 pub fn complaint(seeds: &JoinSeeds) -> Option<String> {
     let path = seeds.file.as_ref()?;
     let complaint = match read_text(path, FILE_BYTES_MAX) {
-        Ok(text) => parse(&text).1,
+        Ok(text) => parse(&text).complaint,
         Err(error) => Some(error.to_string()),
     };
     complaint.map(|reason| format!("seeds file {}: {reason}", path.display()))
@@ -62,47 +62,79 @@ impl SeedsFile {
         Self { path, complaint: Mutex::new(None) }
     }
 
-    fn read(&self) -> Vec<String> {
-        let (urls, complaint) = match read_text(&self.path, FILE_BYTES_MAX) {
+    fn read(&self) -> Content {
+        let content = match read_text(&self.path, FILE_BYTES_MAX) {
             Ok(text) => parse(&text),
-            Err(error) => (Vec::new(), Some(error.to_string())),
+            Err(error) => Content { complaint: Some(error.to_string()), ..Content::default() },
         };
-        let mut known = self.complaint.lock();
+        let (mut known, complaint) = (self.complaint.lock(), content.complaint.clone());
         if let Some(reason) = complaint.as_ref().filter(|reason| known.as_ref() != Some(reason)) {
             tracing::warn!(path = %self.path.display(), reason, "the seeds file is unreadable or has an invalid line");
         }
         *known = complaint;
-        urls
+        content
     }
 }
 
 impl RemovedNames for SeedsFile {
     /// An unreadable file refuses no name: it must not keep a member with a lost disk out.
     fn contains(&self, name: &str) -> bool {
-        let Ok(text) = read_text(&self.path, FILE_BYTES_MAX) else { return false };
-        text.split(['\n', '\r']).any(|line| line.split_whitespace().eq([REMOVED, name]))
+        self.read().removed.iter().any(|removed| removed == name)
     }
 }
 
-/// Parses peer URLs separated by newlines, commas, semicolons or whitespace, optionally quoted; `#` starts
-/// a comment. Returns the valid URLs and the error for the first invalid one.
-fn parse(text: &str) -> (Vec<String>, Option<String>) {
-    let mut urls = Vec::new();
-    let mut complaint = None;
+/// What a seeds file says.
+#[derive(Debug, Default, PartialEq, Eq)]
+struct Content {
+    urls: Vec<String>,
+    /// The names that must not join.
+    removed: Vec<String>,
+    /// The error for the first invalid line.
+    complaint: Option<String>,
+}
+
+/// Parses peer URLs and `#!removed` with names. Any other `#` starts a comment.
+fn parse(text: &str) -> Content {
+    let mut content = Content::default();
     // Old editors end lines with a carriage return alone.
     let text = text.replace("\r\n", "\n").replace('\r', "\n");
     for (number, line) in (1..).zip(text.lines()) {
-        let line = line.split('#').next().unwrap_or_default();
-        let words = line.split([',', ';']).flat_map(str::split_whitespace);
-        for word in words.map(|word| word.trim_matches(['"', '\''])).filter(|word| !word.is_empty())
-        {
+        let mut complain = |reason: String| {
+            content.complaint.get_or_insert_with(|| format!("line {number}: {reason}"));
+        };
+        let mut parts = line.split('#');
+        for word in words(parts.next().unwrap_or_default()) {
             match Url::parse(word) {
-                Ok(url) => urls.push(url.as_str().to_owned()),
-                Err(reason) => complaint = complaint.or(Some(format!("line {number}: {reason}"))),
+                Ok(url) => content.urls.push(url.as_str().to_owned()),
+                Err(reason) => complain(reason.to_string()),
             }
         }
+        let comment = parts.next().unwrap_or_default();
+        let Some(directive) = comment.trim_start().strip_prefix('!') else { continue };
+        let names = names_after_removed(directive);
+        if names.is_empty() {
+            complain(format!("expected #!{REMOVED} NAME"));
+        }
+        content.removed.extend(names);
     }
-    (urls, complaint)
+    content
+}
+
+/// The names in what follows `#!`; none unless its first word is [`REMOVED`].
+fn names_after_removed(directive: &str) -> Vec<String> {
+    let split = directive.trim_start().split_once([':', '=', ' ', '\t']);
+    match split {
+        Some((word, names)) if word.eq_ignore_ascii_case(REMOVED) => {
+            words(names).map(str::to_owned).collect()
+        }
+        _ => Vec::new(),
+    }
+}
+
+/// The words between commas, semicolons and whitespace, without quotes.
+fn words(text: &str) -> impl Iterator<Item = &str> {
+    let words = text.split([',', ';']).flat_map(str::split_whitespace);
+    words.map(|word| word.trim_matches(['"', '\''])).filter(|word| !word.is_empty())
 }
 
 #[cfg(test)]
@@ -111,7 +143,7 @@ mod tests {
 
     #[test]
     fn a_bad_line_does_not_hide_the_good_ones() {
-        let (urls, complaint) =
+        let Content { urls, complaint, .. } =
             parse("# seeds\nhttp://a:1\n\n  http://b:2  \nb:3\nhttps://c:4\nunix://d\n");
         assert_eq!(urls, ["http://a:1", "http://b:2", "https://c:4", "unix://d"]);
         let reason = "a URL starts with http://, https://, unix:// or unixs://: b:3";
@@ -128,7 +160,7 @@ mod tests {
             "\tHTTP://a:1  # the first\nhttp://b:2;\n",
         ] {
             let expected = ["http://a:1", "http://b:2"].map(str::to_owned).to_vec();
-            assert_eq!(parse(text), (expected, None), "{text:?}");
+            assert_eq!(parse(text), Content { urls: expected, ..Content::default() }, "{text:?}");
         }
     }
 
@@ -170,7 +202,32 @@ mod tests {
         let text = "http://a:1\n#!removed etcd-1\r\n# removed etcd-2\n#!removed etcd-30\n";
         std::fs::write(&path, text).unwrap();
         assert!(names.contains("etcd-1") && !names.contains("etcd-2") && !names.contains("etcd-3"));
-        assert_eq!(parse(text), (vec!["http://a:1".to_owned()], None));
+        let Content { urls, complaint, .. } = parse(text);
+        assert_eq!((urls, complaint), (vec!["http://a:1".to_owned()], None));
+    }
+
+    #[test]
+    fn removed_line_is_read_as_people_type_it_or_is_reported() {
+        for line in [
+            "#!removed m2  # sold in March",
+            "#!removed m3, m2",
+            "#!removed \"m2\"",
+            "#!removed: m2",
+            "#! removed m2",
+            "# !removed\tm2",
+            "#!REMOVED m2",
+            "http://a:1 #!removed m2",
+        ] {
+            let Content { removed, complaint, .. } = parse(line);
+            assert_eq!(
+                (removed.last().map(String::as_str), complaint),
+                (Some("m2"), None),
+                "{line}"
+            );
+        }
+        for line in ["#!removed", "#!remove m2", "#!removedm2"] {
+            assert_eq!(parse(line).complaint.as_deref(), Some("line 1: expected #!removed NAME"));
+        }
     }
 
     #[test]
