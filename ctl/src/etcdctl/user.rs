@@ -142,7 +142,7 @@ impl Add {
             _ if self.no_password => (word, String::new()),
             _ if !self.new_user_password.is_empty() => (word, self.new_user_password),
             Some(("", _)) => return Err(wrong("empty user name is not allowed")),
-            Some((name, password)) => (name.to_owned(), password.to_owned()),
+            Some((name, password)) => (name.to_owned(), non_empty(password.to_owned())?),
             None => {
                 let password = read(&word, self.interactive)?;
                 (word, password)
@@ -190,7 +190,15 @@ async fn is_passwordless(session: &Session, change: &PasswordChangeRequest) -> b
 }
 
 fn read(user: &str, interactive: bool) -> Result<String, Failure> {
-    if interactive { password::new(user) } else { password::line() }
+    if interactive { password::new(user) } else { non_empty(password::line()?) }
+}
+
+/// An empty password is what a script passes when it could not fetch its secret, and would admit everybody.
+fn non_empty(password: String) -> Result<String, Failure> {
+    if password.is_empty() {
+        return Err(wrong("empty password; for a user without one, use user add --no-password"));
+    }
+    Ok(password)
 }
 
 impl Get {

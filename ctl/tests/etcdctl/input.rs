@@ -15,6 +15,7 @@ pub fn add(suite: &mut Suite) {
         [
             endless_input_is_refused_in_one_line,
             del_warns_of_a_range_unless_it_is_confirmed,
+            empty_password_is_refused,
             root_without_a_password_needs_its_certificate,
             tls_warns_once_of_ca_keys_that_git_ignores
         ]
@@ -28,6 +29,19 @@ fn errors_of(directory: &Path, words: &str) -> String {
     command.envs(std::env::var_os("PATH").map(|path| ("PATH", path)));
     let output = command.arg("--command-timeout=10ms").args(words.split(' ')).output().unwrap();
     String::from_utf8(output.stderr).unwrap()
+}
+
+fn empty_password_is_refused() {
+    let directory = tempfile::tempdir().unwrap();
+    for (words, is_refused) in [
+        ("user add u --interactive=false", true),
+        ("user passwd u --interactive=false", true),
+        ("user add u:", true),
+        ("user add u --no-password", false),
+    ] {
+        let errors = errors_of(directory.path(), words);
+        assert_eq!(errors.contains("empty password"), is_refused, "{words}: {errors}");
+    }
 }
 
 fn del_warns_of_a_range_unless_it_is_confirmed() {
