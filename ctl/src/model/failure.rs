@@ -136,18 +136,23 @@ pub fn explained(error: &CallError) -> String {
     if let CallError::Late(last) = error {
         let why = without_errno(&last.text);
         let comma = if why.is_empty() { "" } else { "; " };
-        let remedy = timeout_remedy(last.kind, &why);
+        let remedy = connection_remedy(last.kind, &why);
         return CallError::Late(format!("{why}{comma}{remedy}").into()).to_string();
     }
     let text = plain(error);
+    if let CallError::Transport(cause) = error
+        && matches!(cause.kind, CauseKind::TlsRejected | CauseKind::Certificate)
+    {
+        return format!("{text} ({})", connection_remedy(cause.kind, &text));
+    }
     match remedy(&text) {
         Some(remedy) => format!("{text} ({remedy})"),
         None => text,
     }
 }
 
-/// The remedy for a call that timed out. `why` is the error of its last attempt, or empty.
-fn timeout_remedy(kind: CauseKind, why: &str) -> &'static str {
+/// The remedy for a call that timed out or got no response. `why` is the error of its last attempt, or empty.
+fn connection_remedy(kind: CauseKind, why: &str) -> &'static str {
     match kind {
         CauseKind::TlsRejected => {
             "does the endpoint use TLS or require a client certificate? See --cacert, --cert and --key"
@@ -292,6 +297,14 @@ mod tests {
         assert_eq!(explained(&status(5, text)), format!("{text} (see member list)"));
         let unnamed = plain(&status(2, "auth: user name is empty"));
         assert_eq!(unnamed, "rpc error: code = Unknown desc = auth: user name is empty");
+    }
+
+    #[test]
+    fn connection_that_tls_has_ended_names_the_certificate_flags() {
+        let lost =
+            |kind| explained(&CallError::Transport(Cause { kind, text: "broken pipe".to_owned() }));
+        assert!(lost(CauseKind::TlsRejected).ends_with("See --cacert, --cert and --key)"));
+        assert!(lost(CauseKind::Unknown).ends_with("desc = broken pipe"));
     }
 
     #[test]
