@@ -17,6 +17,9 @@ use crate::model::status::{
 };
 use crate::model::stored_state::{Leaving, StoredState};
 
+/// The wait of a member that has writes which the rebuilt cluster lacks, until the operator chooses a history.
+const DIVERGED: &str = "diverged";
+
 /// The unit's status, which `Unit::set_status` may still shorten. An outage comes first in the message, whatever else
 /// needs attention.
 pub fn unit_status(facts: &Facts, member_plan: &MemberPlan, outcome: &Outcome) -> StatusMessage {
@@ -225,6 +228,9 @@ fn agent_status(facts: &Facts, agent: &AgentStatus, outcome: &Outcome) -> Status
             return member_status(facts, agent);
         }
         State::Leaving => return (Status::Maintenance, MemberText::Leaving.to_string()),
+        State::Joining if agent.waits.iter().any(|wait| wait.kind == DIVERGED) => {
+            (Status::Blocked, UnitText::Diverged { service })
+        }
         State::Joining if is_cluster_lost(facts) => {
             (Status::Blocked, UnitText::ClusterLost { has_archive: outcome.archive.is_some() })
         }

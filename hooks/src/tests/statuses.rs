@@ -1,5 +1,6 @@
 //! What `juju status` says.
 
+use json_types::status::WaitStatus;
 use juju::Status;
 
 use super::fixture::{CLUSTER, agent, member, set_app, set_bag, unit};
@@ -53,6 +54,16 @@ fn each_state_of_the_agent_has_its_status() {
         assert_eq!(status, expected, "{state:?}");
         assert!(message.starts_with(text), "{message}");
     }
+}
+
+#[test]
+fn a_member_with_a_diverged_history_needs_a_choice_and_not_the_network() {
+    let mut facts = member(0, &[1]);
+    let agent = facts.agent.as_mut().unwrap();
+    (agent.state, agent.is_ready) = (State::Joining, false);
+    agent.waits = vec![WaitStatus { kind: "diverged".to_owned(), message: String::new() }];
+    let expected = "histories have diverged, choose one: see journalctl -u quorate-etcd-0.service";
+    assert_eq!(shown(&facts), (Status::Blocked, expected.to_owned()));
 }
 
 #[test]

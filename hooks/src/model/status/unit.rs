@@ -14,6 +14,7 @@ pub(crate) enum UnitText<'a> {
     Healthy { voters: usize },
     Unhealthy { verdict: Verdict, voters: usize, reason: &'a str },
     Joining { reason: &'a str },
+    Diverged { service: &'a str },
     CatchingUp,
     Starting { reason: &'a str },
     CannotStart { reason: &'a str, service: &'a str },
@@ -49,6 +50,9 @@ impl fmt::Display for UnitText<'_> {
                     "joining: {}; if this lasts, check the other units and the network",
                     cause_in(reason)
                 )
+            }
+            Self::Diverged { service } => {
+                write!(f, "histories have diverged, choose one: see journalctl -u {service}")
             }
             Self::CatchingUp => f.write_str("joining: catching up"),
             Self::Starting { reason: "" } => f.write_str("starting"),

@@ -107,7 +107,7 @@ fn unit(names: &Names) -> Texts {
             ArchivedData { archive: &names.path }, GoalStateFails;
         Waiting: OtherNotReady { unit: &names.unit }, Joining { reason }, CatchingUp, NotResponding { service };
         Maintenance: Starting { reason }, Rejoining, Removed;
-        Blocked: CannotStart { reason, service }, ServiceDown { service }, LeftWithStorage { unit: &names.unit },
+        Blocked: CannotStart { reason, service }, Diverged { service }, ServiceDown { service }, LeftWithStorage { unit: &names.unit },
             OtherCluster { own: CLUSTER, known: CLUSTER }, ClusterLost { has_archive: true },
             OtherBlocked { unit: &names.unit }, TlsFilesUnusable { reason }, OtherCannotLeave { unit: &names.unit };
     } except Healthy, Unhealthy)

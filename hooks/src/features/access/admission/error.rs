@@ -41,7 +41,7 @@ pub(crate) enum AdmissionError {
     /// An application with all keys may keep its keys there without a reservation.
     #[error("prefix `{}` overlaps another one: see option etcd-client-all-keys", shown(prefix))]
     WellKnownPrefix { prefix: String },
-    #[error("prefix `{}` overlaps an existing user's: see option etcd-client-users", shown(prefix))]
+    #[error("prefix `{}` overlaps an existing user's: see etcd-client-users", shown(prefix))]
     PrefixOfExistingUser { prefix: String },
     #[error("another client could read the keys in `{}`: see etcd-client-all-keys", shown(prefix))]
     PrefixExposed { prefix: String },
