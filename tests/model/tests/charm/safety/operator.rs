@@ -199,7 +199,9 @@ impl Operator<'_> {
                 self.relations.insert(endpoint.clone(), id);
             }
             Step::Unrelate(endpoint) => match self.relations.remove(endpoint) {
-                Some(id) if self.is_forced(endpoint, id) => model.force_remove_relation(id).unwrap(),
+                Some(id) if self.is_forced(endpoint, id) => {
+                    model.force_remove_relation(id).unwrap()
+                }
                 Some(id) => model.remove_relation(id).unwrap(),
                 None => self.provider.take().unwrap().unrelate(etcd),
             },
