@@ -54,6 +54,11 @@ impl Paths {
         self.charm.join(".juju-charm")
     }
 
+    /// The file that a running hook locks. Juju deletes it with the unit.
+    pub fn hook_lock(&self) -> PathBuf {
+        self.charm.join(".hook-lock")
+    }
+
     /// The agent bundled with the charm. Also used to run `quorate admin`.
     pub fn bundled_agent(&self) -> PathBuf {
         self.charm.join("bin/quorate")

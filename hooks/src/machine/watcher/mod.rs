@@ -8,6 +8,7 @@
 pub mod process;
 
 use std::fs::File;
+use std::os::unix::fs::OpenOptionsExt;
 use std::process::Command;
 use std::time::Duration;
 
@@ -48,6 +49,13 @@ impl WatchRecord {
     }
 }
 
+/// Opens the lock file, which is private: whoever can read it can hold up every hook.
+fn open_hook_lock(paths: &Paths) -> Result<File, FileError> {
+    let path = paths.hook_lock();
+    let opened = File::options().append(true).create(true).mode(PRIVATE_MODE).open(&path);
+    opened.map_err(FileError::of("open", &path))
+}
+
 /// The watcher of one unit, as a hook controls it.
 #[derive(Debug, Clone, Copy)]
 pub struct Watcher<'a>(&'a Unit);
@@ -65,11 +73,11 @@ impl<'a> Watcher<'a> {
     ///
     /// # Errors
     ///
-    /// When the charm's directory cannot be locked.
+    /// When the file cannot be locked.
     pub fn announce_hook(self) -> Result<File, FileError> {
-        let path = self.0.paths.charm();
-        let locked = File::open(path).and_then(|file| file.lock_shared().map(|()| file));
-        locked.map_err(FileError::of("lock", path))
+        let file = open_hook_lock(&self.0.paths)?;
+        file.lock_shared().map_err(FileError::of("lock", &self.0.paths.hook_lock()))?;
+        Ok(file)
     }
 
     /// Starts the service unless it runs.

@@ -4,7 +4,7 @@
 //! queues the next only after seconds in which the unit ran nothing. A pending hook starts in that gap, and usually
 //! does the work that the watcher was about to ask for.
 
-use std::fs::{self, File, TryLockError};
+use std::fs::{self, TryLockError};
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::process::Command;
@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use juju::UnitName;
 
-use super::WatchRecord;
+use super::{WatchRecord, open_hook_lock};
 use crate::machine::agent;
 use crate::machine::host::Host;
 use crate::machine::unit::WATCHER_VARIABLE;
@@ -81,7 +81,12 @@ impl Cause {
         Some(Self::BadNews(current))
     }
 
-    /// How long the cause must stay the same, while no hook runs.
+    /// Bad news may keep changing, as that of a member that crashes again and again.
+    fn continues(&self, previous: &Self) -> bool {
+        self == previous || matches!((self, previous), (Self::BadNews(_), Self::BadNews(_)))
+    }
+
+    /// How long the cause must continue, while no hook runs.
     fn delay(&self) -> Duration {
         match self {
             Self::LastRunFailed => RETRY_PAUSE,
@@ -122,7 +127,7 @@ impl Process<'_> {
         let Some(cause) = self.find_cause(&record) else { return Ok(()) };
         let now = self.host.elapsed();
         let since = match previous {
-            Some((previous, since)) if previous == cause => since,
+            Some((previous, since)) if cause.continues(&previous) => since,
             _ => now,
         };
         if now - since < cause.delay() {
@@ -136,11 +141,12 @@ impl Process<'_> {
 
     /// See [`super::Watcher::announce_hook`].
     fn is_hook_running(&self) -> Result<bool, FileError> {
-        let path = self.paths.charm();
-        match File::open(path).map_err(FileError::of("open", path))?.try_lock() {
+        match open_hook_lock(&self.paths)?.try_lock() {
             Ok(()) => Ok(false),
             Err(TryLockError::WouldBlock) => Ok(true),
-            Err(TryLockError::Error(error)) => Err(FileError::of("lock", path)(error)),
+            Err(TryLockError::Error(error)) => {
+                Err(FileError::of("lock", &self.paths.hook_lock())(error))
+            }
         }
     }
 

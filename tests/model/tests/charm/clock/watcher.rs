@@ -1,6 +1,7 @@
 //! The life of a unit's watcher, and its hooks on a unit that is in error.
 
 use std::fs;
+use std::os::unix::fs::PermissionsExt;
 use std::time::Duration;
 
 use model::{EXEC_HOOK, Version};
@@ -19,6 +20,7 @@ pub fn add(suite: &mut Suite<'_>) {
     cases!(
         suite.scenario(),
         watcher_lives_as_long_as_its_unit,
+        another_user_cannot_hold_the_lock_of_hooks,
         watcher_follows_a_refresh_and_ends_without_its_program,
         lost_member_is_reported_without_update_status,
         tls_grace_ends_on_a_unit_in_error,
@@ -46,6 +48,16 @@ fn watcher_lives_as_long_as_its_unit(juju: Version) {
     assert_eq!(watchers(), [true, true]);
     etcd.model.remove_app("other").unwrap();
     assert_eq!(watchers(), [true, false]);
+    let end_s = begin_grace(&etcd, 90);
+    assert_http_ends_at(&etcd, end_s);
+}
+
+fn another_user_cannot_hold_the_lock_of_hooks(juju: Version) {
+    let etcd = healthy(juju, 1, &[]);
+    let charm = etcd.model.root(UNIT).unwrap().join("var/lib/juju/agents/unit-etcd-0/charm");
+    assert_eq!(fs::metadata(charm.join(".hook-lock")).unwrap().permissions().mode() & 0o077, 0);
+    let readable = fs::File::open(charm).unwrap();
+    readable.lock_shared().unwrap();
     let end_s = begin_grace(&etcd, 90);
     assert_http_ends_at(&etcd, end_s);
 }
