@@ -235,7 +235,7 @@ pub fn certificate_check(candidate: &Candidate<'_>, now_s: i64) -> CertificateCh
 pub enum OfferDecision {
     /// Use the certificate from now on.
     Take(Box<ActiveCertificate>),
-    /// Use the certificate once its CA is trusted everywhere.
+    /// Keep the active certificate: the CA is not trusted everywhere yet, or a newer offer is on its way.
     Later,
     /// The certificate is unusable, for the given reason.
     Refuse(String),
@@ -253,6 +253,13 @@ pub fn judge(
     let (_, offer, request, key) = candidate;
     if let Some(problem) = &details.problem {
         return OfferDecision::Refuse(problem.clone());
+    }
+    // A provider that makes the keys keeps its last response to each unit, and has revoked those of earlier Juju leaders.
+    let is_superseded = |active: &ActiveCertificate| {
+        active.authority == offer.authority && active.not_before_s > details.not_before_s
+    };
+    if offer.key.is_some() && active.is_some_and(is_superseded) {
+        return OfferDecision::Later;
     }
     let is_expired = active.is_some_and(|active| active.not_after_s <= now_s);
     if !is_expired && !is_trusted(&fingerprint(&offer.authority)) {
@@ -510,6 +517,27 @@ mod tests {
         let bad = CertificateDetails { problem: Some("why".to_owned()), ..details("x") };
         let refused = judge(candidate, active, &bad, |_| true, NOW_S);
         assert_eq!(refused, OfferDecision::Refuse("why".to_owned()));
+    }
+
+    #[test]
+    fn earlier_response_of_a_provider_that_makes_keys_is_not_taken_again() {
+        let mut store = CredentialStore::default();
+        requested(&mut store, &needed("10.0.0.1"));
+        take_all(&mut store, "A");
+        let key = store.active(OPERATOR).map(|active| active.key.clone());
+        let other = Offer {
+            certificate: "another".to_owned(),
+            key,
+            ..offers(&store, "A")[OPERATOR].clone()
+        };
+        let offers = [(OPERATOR.to_owned(), other)].into();
+        let candidate = &candidates(&store, &offers)[0];
+        let judged = |not_before_s| {
+            let details = CertificateDetails { not_before_s, ..details("x") };
+            judge(candidate, store.active(OPERATOR), &details, |_| true, NOW_S)
+        };
+        assert_eq!(judged(NOW_S - 1), OfferDecision::Later);
+        assert!(matches!(judged(NOW_S + 1), OfferDecision::Take(_)));
     }
 
     #[test]
