@@ -49,11 +49,16 @@ impl OtherUnit {
     }
 }
 
-/// The status of a blocked unit, or else the leader's own unless that is active, or else that of the worst other unit.
+/// The status of a unit whose hook has failed or that is blocked, or else the leader's own unless that is active, or else
+/// that of the worst other unit.
 pub fn application_status(
     (leader, (status, message)): (&UnitName, &StatusMessage),
     others: &BTreeMap<UnitName, OtherUnit>,
 ) -> StatusMessage {
+    let failed = others.iter().find(|(_, other)| other.has_failed_hook());
+    if let Some(failure) = failed.and_then(|(unit, other)| other.shown(unit)) {
+        return failure;
+    }
     let shown = others.iter().filter_map(|(unit, other)| other.shown(unit));
     let worst = shown.min_by_key(|(status, _)| std::cmp::Reverse(rank(*status)));
     match (*status, worst) {

@@ -4,7 +4,7 @@
 //! should run. So each unit publishes its revision in its peer databag, and compares it with those of the others. A lower
 //! revision may be the wanted one, so all units report a difference. Only another refresh repairs it.
 
-use juju::{Scope, UnitName};
+use juju::{Scope, UnitName, Version};
 
 use crate::machine::files;
 use crate::machine::relations::write_entries;
@@ -16,8 +16,11 @@ use crate::model::facts::{Facts, PeerRelation};
 use crate::model::status::ReleaseText;
 use crate::model::stored_state::StoredState;
 
-/// The key in a unit's peer databag. A unit with the previous release's charm has none, which differs too.
+/// The key in a unit's peer databag. A unit that has only run the previous release's charm has none, which differs too.
 const KEY: &str = "charm-revision";
+
+/// The first Juju that can miss a unit. An earlier one upgrades it as soon as it is free.
+const MISSES_UNITS_SINCE: Version = Version::new(4, 0, 0);
 
 /// Seconds for which revisions may differ. They do in every refresh, until each unit's `upgrade-charm` hook has ended.
 pub(super) const GRACE_S: u64 = 90;
@@ -34,6 +37,9 @@ pub(crate) fn compare(
     let url = files::read(&facts.paths.charm_url())?.unwrap_or_default();
     let own = revision_in(&url);
     write_entries(unit, &peer.id, Scope::Unit, &peer.own, &Entries::from([(KEY, own.to_owned())]))?;
+    if unit.environment.juju_version < MISSES_UNITS_SINCE {
+        return Ok(None);
+    }
     let Some(other) = agent.and_then(|agent| differing_unit(facts, peer, agent, own)) else {
         return Ok(None);
     };
@@ -52,7 +58,7 @@ fn revision_in(url: &str) -> &str {
     url.trim().rsplit('-').next().unwrap_or_default()
 }
 
-/// A unit whose machine is off does not count, because Juju 3 upgrades it when it returns.
+/// A unit whose machine is off does not count, because another refresh would miss it again.
 fn differing_unit<'a>(
     facts: &Facts,
     peer: &'a PeerRelation,

@@ -17,7 +17,8 @@ pub fn add(suite: &mut Suite<'_>) {
         suite.scenario(),
         resource_attached_while_the_machine_was_off_is_run,
         resource_attached_while_the_agent_was_stopped_is_run,
-        unit_that_was_off_during_a_refresh_follows_or_says_so
+        unit_that_was_off_during_a_refresh_follows_or_says_so,
+        stopped_agent_during_a_refresh_is_reported_only_where_juju_misses_it
     );
 }
 
@@ -57,6 +58,15 @@ fn resource_attached_while_the_agent_was_stopped_is_run(juju: Version) {
     attach(&etcd);
     etcd.model.start_agent(UNIT).unwrap();
     assert_within(time_until_resource_runs(&etcd), 330);
+}
+
+fn stopped_agent_during_a_refresh_is_reported_only_where_juju_misses_it(juju: Version) {
+    let etcd = healthy(juju, 3, &[]);
+    etcd.model.stop_agent(UNIT).unwrap();
+    etcd.model.refresh(APP, &etcd.charm()).unwrap();
+    run_for(&etcd, Duration::from_secs(200));
+    let is_advised = etcd.model.status().units["etcd/1"].status.message.contains(ADVICE);
+    assert_eq!(is_advised, juju == Version::V4_0);
 }
 
 /// Juju 3.6 upgrades the unit when it returns. Juju 4.0 does so only at the next refresh.
