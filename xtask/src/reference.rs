@@ -190,7 +190,7 @@ const MICROMAMBA_CREATE: &str =
 const PIP_INSTALL: &str =
     "-m pip install --quiet --no-deps --only-binary=:all: --no-binary=python-etcd,ydiff --target";
 
-/// The copy of a package's pins in its install directory. It is written last, and a change of the pins installs anew.
+/// The copy of a package's pins in its install directory. It is written last, and a change of the pins installs again.
 const INSTALLED_PINS: &str = "pins.txt";
 
 /// The image's shell.

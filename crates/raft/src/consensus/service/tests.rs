@@ -94,8 +94,12 @@ async fn leader_with_a_hung_log_bounds_the_entries_in_its_memory() {
         let command = Command::new(shared.local.machine.waiters.next_id(), Op::Put(request));
         let refused = is_refused.clone();
         let refuse = Box::new(move || refused.store(true, Relaxed));
-        let proposal =
-            Proposal { command, term: shared.leadership.borrow().term, is_leaders_decision: false, refuse };
+        let proposal = Proposal {
+            command,
+            term: shared.leadership.borrow().term,
+            is_leaders_decision: false,
+            refuse,
+        };
         shared.group_commit.propose(proposal).await.expect("queued");
         let is_appended = || shared.write_progress.unsynced_bytes() > before + value.len() as u64;
         until("an append or a refusal", || is_appended() || is_refused.load(Relaxed)).await;
