@@ -68,7 +68,8 @@ pub fn add_admin_socket(cluster: &mut Cluster, member: usize) -> String {
 /// Keeps the cluster of `member`, once a member of the older cluster has reported writes to it.
 pub async fn keep_cluster_of(server: &Server, member: &Member, socket_flag: &str) {
     let own = member.client().status(pb::Empty {}).await.unwrap().header.unwrap().cluster_id;
-    let choose = ["admin", socket_flag, "choose", "--keep", &format!("{own:x}")];
+    let socket = socket_flag.replace("--admin-socket=", "--socket=");
+    let choose = ["admin", &socket, "choose", "--keep", &format!("{own:x}")];
     eventually_within(WAIT_TIMEOUT, "the conflict is reported", async || {
         Process::command(&server.path).args(choose).output().unwrap().status.success().then_some(())
     })

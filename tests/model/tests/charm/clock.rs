@@ -250,7 +250,7 @@ fn member_keeps_its_address_until_its_certificate_names_the_new_one(juju: Versio
 
 fn no_hook_waits_for_the_restart_lock(juju: Version) {
     let etcd = healthy(juju, 3, &[]);
-    assert_eq!(etcd.admin("etcd/0", &["turn", "take", "restart", "--ttl-s", "200"]).0, Some(0));
+    assert_eq!(etcd.admin("etcd/0", &["lock", "take", "restart", "--ttl-s", "200"]).0, Some(0));
     etcd.model.kill_machine("etcd/0").unwrap();
     etcd.model.set_config(APP, &[("heartbeat-interval", "120")]).unwrap();
     let has_ended = || etcd.model.status().units["etcd/1"].running.is_empty();

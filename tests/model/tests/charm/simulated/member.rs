@@ -77,13 +77,13 @@ fn changed_option_restarts_once_and_a_bad_one_never() {
 
 fn alarm_that_blocks_the_restart_lock_restarts_no_member() {
     let etcd = healthy(2);
-    etcd.answer("turn take", Some(refusal("no-space")));
+    etcd.answer("lock take", Some(refusal("no-space")));
     etcd.set(&[("quota-backend-bytes", "4000000")]);
     etcd.model.wait(Duration::from_secs(35));
     etcd.model.drain().unwrap();
     etcd.assert_shows(UNIT, "blocked: cannot restart");
     assert!(etcd.calls("disarm") > 0 && etcd.calls("systemctl stop") == 0);
-    etcd.answer("turn take", None);
+    etcd.answer("lock take", None);
     etcd.becomes_healthy();
     assert_eq!(etcd.calls("systemctl stop"), 2);
 }
