@@ -1,7 +1,8 @@
 health:
   description: |
     Report the health of every member and of the cluster (healthy, degraded or down), with the
-    affected units and the remedy. Fails while the cluster rejects client requests.
+    affected units and the remedy. Fails while the cluster rejects client requests. The result
+    connect is a command that writes a key.
   additionalProperties: false
 cluster-string:
   description: |
@@ -125,8 +126,8 @@ alarm-disarm:
   additionalProperties: false
 package-client-credentials:
   description: |
-    Write a client certificate, its key and the CA certificates to an archive on this unit. The
-    results give the path to fetch with juju scp. Requires TLS.
+    Write a client certificate, its key and the CA certificates to an archive on this unit, with a
+    file client.env to source. The results give the path to fetch with juju scp. Requires TLS.
   additionalProperties: false
 renew-certificates:
   description: |

@@ -67,13 +67,15 @@ options:
     description: |
       Listen on every address of the machine. When false, only on the addresses of the network
       spaces bound to the endpoints client and cluster.
+  # tls and client-cert-auth have no default, because Juju would apply it to a running application at a refresh.
   tls:
     type: boolean
-    default: false
     description: |
-      Use TLS for peer and client connections, with certificates from the application's built-in CA.
-      Not needed when endpoint certificates is related, which turns TLS on with that provider's
-      certificates. A running cluster turns TLS on or off unit by unit, without rejecting writes.
+      Use TLS for peer and client connections, with certificates from the application's built-in CA
+      or from the provider at endpoint certificates, which turns TLS on by itself. Unset means true,
+      except in an application that an earlier revision of this charm deployed and that has not had
+      TLS since its refresh. false serves plain HTTP to everybody, for applications that read no
+      credentials. A running cluster turns TLS on or off unit by unit, without rejecting writes.
   tls-grace:
     type: int
     default: 300
@@ -83,11 +85,11 @@ options:
       turned off. A replaced CA stays trusted for this long.
   client-cert-auth:
     type: boolean
-    default: false
     description: |
-      Require a certificate from every client (mTLS) once TLS is on. Applications related through
+      Require a certificate from every client (mTLS) while TLS is on. Applications related through
       client, db and proxy receive one over the relation; operators get one from the
-      package-client-credentials action. A change causes a rolling restart.
+      package-client-credentials action. Unset means true, except in an application that has had
+      option auth since an earlier revision of this charm. A change causes a rolling restart.
   auth:
     type: boolean
     default: false

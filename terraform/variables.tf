@@ -26,7 +26,7 @@ variable "charm_name" {
 }
 
 variable "config" {
-  description = "Options of the charm."
+  description = "Options of the charm. Without any, the application uses TLS and requires client certificates."
   type        = map(string)
   default     = {}
   nullable    = false

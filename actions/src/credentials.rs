@@ -19,10 +19,14 @@ use crate::outcome::{Failure, Outcome, results, status};
 /// Name of the directory inside the archive.
 const FOLDER: &str = "etcd_credentials";
 
+const READ_ME: &str = "Credentials for a client of the store. client.key is private.\n\n\
+                       source client.env\n\
+                       etcdctl endpoint health\n";
+
 /// Mode of the archive and its files, which include a private key.
 const MODE: u32 = 0o600;
 
-/// Writes an archive with `ca.crt`, `client.crt`, `client.key` and a `README.txt` on this unit.
+/// Writes an archive with `ca.crt`, `client.crt`, `client.key`, `client.env` and a `README.txt` on this unit.
 ///
 /// # Errors
 ///
@@ -87,7 +91,8 @@ fn archive(
         ("ca.crt", store.trust.concat()),
         ("client.crt", active.chain()),
         ("client.key", active.key.0.clone()),
-        ("README.txt", read_me(endpoints)),
+        ("client.env", environment(endpoints)),
+        ("README.txt", READ_ME.to_owned()),
     ] {
         let mut header = Header::new_gnu();
         header.set_size(text.len() as u64);
@@ -98,11 +103,16 @@ fn archive(
     archive.into_inner()?.finish()
 }
 
-fn read_me(endpoints: &str) -> String {
+/// The variables of etcdctl and quoratectl, for bash or zsh to source from any directory.
+fn environment(endpoints: &str) -> String {
     format!(
-        "Credentials for a client of the store. client.key is private.\n\n\
-         ETCDCTL_API=3 etcdctl --endpoints={endpoints} \\\n  \
-         --cacert=ca.crt --cert=client.crt --key=client.key endpoint health\n"
+        r#"etcd_credentials=$(CDPATH= cd -- "$(dirname -- "${{BASH_SOURCE:-$0}}")" && pwd)
+export ETCDCTL_ENDPOINTS='{endpoints}'
+export ETCDCTL_CACERT="$etcd_credentials/ca.crt"
+export ETCDCTL_CERT="$etcd_credentials/client.crt"
+export ETCDCTL_KEY="$etcd_credentials/client.key"
+unset etcd_credentials
+"#
     )
 }
 
@@ -171,7 +181,9 @@ mod tests {
         assert_eq!(entries["etcd_credentials/ca.crt"], "old\nnew\n");
         assert_eq!(entries["etcd_credentials/client.crt"], "certificate\nbetween\n");
         assert_eq!(entries["etcd_credentials/client.key"], "key\n");
-        assert!(entries["etcd_credentials/README.txt"].contains("--endpoints=https://h:2379"));
+        assert!(
+            entries["etcd_credentials/client.env"].contains("ETCDCTL_ENDPOINTS='https://h:2379'")
+        );
         assert_eq!(fs::read_dir(dir.path()).unwrap().count(), 1, "no temporary file remains");
     }
 }

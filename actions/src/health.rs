@@ -10,7 +10,7 @@ use juju::Parameters;
 use crate::outcome::{Failure, Outcome, Results, results, status};
 
 /// Reports the cluster's health as this unit sees it (`healthy`, `degraded` or `down`), the affected units, the remedy,
-/// and whether each member is reachable.
+/// whether each member is reachable, and a command that writes a key.
 ///
 /// # Errors
 ///
@@ -19,7 +19,11 @@ use crate::outcome::{Failure, Outcome, Results, results, status};
 pub(crate) fn health(unit: &Unit, _parameters: &Parameters) -> Outcome {
     let status = status(unit)?;
     let units = unit.tolerate(hooks::observe(unit)).map(|facts| UnitView::of(&facts, &status));
-    outcome_of(&status, units.as_ref())
+    let mut results = outcome_of(&status, units.as_ref())?;
+    let connect =
+        format!("juju exec --unit {} -- quoratectl put greeting hello", unit.environment.unit);
+    results.insert("connect".to_owned(), connect);
+    Ok(results)
 }
 
 fn outcome_of(status: &AgentStatus, units: Option<&UnitView>) -> Outcome {

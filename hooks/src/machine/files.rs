@@ -15,6 +15,8 @@ pub const PRIVATE_MODE: u32 = 0o600;
 pub const MEMBER_MODE: u32 = 0o640;
 /// Mode of a world-readable file.
 pub const PUBLIC_MODE: u32 = 0o644;
+/// Mode of a script that every user may run.
+pub const PROGRAM_MODE: u32 = 0o755;
 
 /// Reads a text file; `None` if it does not exist.
 ///
@@ -27,6 +29,11 @@ pub fn read(path: &Path) -> Result<Option<String>, FileError> {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
         Err(error) => Err(FileError::of("read", path)(error)),
     }
+}
+
+/// True for a text file that can be read and starts with `header`.
+pub fn starts_with(path: &Path, header: &str) -> bool {
+    read(path).is_ok_and(|text| text.is_some_and(|text| text.starts_with(header)))
 }
 
 /// Atomically replaces the file's content with `text` if it differs, and returns whether it did. Creates a missing

@@ -21,8 +21,10 @@ pub fn settings(paths: &Paths) -> String {
         ("z", paths.server_pem(), "0640 root quorate"),
         ("z", paths.trust_pem(), "0640 root quorate"),
         ("z", paths.client_trust_pem(), "0640 root quorate"),
+        ("z", paths.client_crl(), "0640 root quorate"),
         ("z", paths.member_env(), "0640 root quorate"),
         ("z", paths.bootstrap_env(), "0640 root quorate"),
+        ("z", paths.join_password(), "0640 root quorate"),
         ("z", paths.seeds(), "0640 root quorate"),
     ])
 }

@@ -9,6 +9,9 @@ pub const ROOT_VARIABLE: &str = "QUORATE_CHARM_ROOT";
 /// Name of the client credentials archive, the same as in earlier etcd charms.
 pub const CLIENT_ARCHIVE: &str = "etcd_credentials.tar.gz";
 
+/// The first lines of [`Paths::command`], by which the charm tells its own script from another program.
+pub const COMMAND_HEADER: &str = "#!/bin/sh\n# Written by the Quorate charm.";
+
 /// The files and folders of one unit. Several units may share a machine, so each path that is not
 /// the same for all carries the unit's name.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -104,6 +107,11 @@ impl Paths {
         self.settings().join("seeds")
     }
 
+    /// File with the password that a member proves when it joins without a certificate.
+    pub fn join_password(&self) -> PathBuf {
+        self.settings().join("join-password")
+    }
+
     /// Name of the service.
     pub fn service(&self) -> String {
         format!("quorate-{}.service", self.unit)
@@ -132,6 +140,31 @@ impl Paths {
     /// What the member trusts on the client port: the CAs of that port and the certificates of `etcd-client`.
     pub fn client_trust_pem(&self) -> PathBuf {
         self.certificates().join("client-trust.pem")
+    }
+
+    /// The CRL of the client port: the certificates of relations that have ended.
+    pub fn client_crl(&self) -> PathBuf {
+        self.certificates().join("client-crl.pem")
+    }
+
+    /// The operator's certificate and key, for [`Self::command`].
+    pub fn operator_pem(&self) -> PathBuf {
+        self.certificates().join("operator.pem")
+    }
+
+    /// The CA certificates of the client port, for [`Self::command`].
+    pub fn operator_trust_pem(&self) -> PathBuf {
+        self.certificates().join("operator-trust.pem")
+    }
+
+    /// The script that runs quoratectl as the operator. All units of the machine share it.
+    pub fn command(&self) -> PathBuf {
+        self.root.join("usr/local/bin/quoratectl")
+    }
+
+    /// This unit's environment file for [`Self::command`].
+    pub fn command_env(&self) -> PathBuf {
+        self.settings().join("quoratectl.env")
     }
 
     /// The service's unit file.

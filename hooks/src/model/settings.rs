@@ -107,6 +107,7 @@ impl Settings {
             ("ETCD_DATA_DIR", data_dir.display().to_string()),
             ("ETCD_ADMIN_SOCKET", paths.admin_socket().display().to_string()),
             ("ETCD_JOIN_SEEDS_FILE", paths.seeds().display().to_string()),
+            ("ETCD_JOIN_PASSWORD_FILE", paths.join_password().display().to_string()),
             ("ETCD_INITIAL_ADVERTISE_PEER_URLS", peer_url.clone()),
             ("ETCD_ADVERTISE_CLIENT_URLS", client_url.clone()),
             ("ETCD_LISTEN_PEER_URLS", listen(peer_bind, options.management_port)),
@@ -260,6 +261,12 @@ fn tls_variables(
             if security.has_client_ca { client_trust } else { trust },
         ));
         variables.push(("ETCD_CLIENT_CERT_AUTH", "true".to_owned()));
+    }
+    // The member refuses a variable that a flag shadows.
+    let is_crl_flag = |word: &String| word.trim_start_matches('-').starts_with("client-crl-file");
+    let verifies_clients = security.identifies_users || options.is_client_cert_demanded;
+    if verifies_clients && !options.extra_args.iter().any(is_crl_flag) {
+        variables.push(("ETCD_CLIENT_CRL_FILE", paths.client_crl().display().to_string()));
     }
     variables
 }

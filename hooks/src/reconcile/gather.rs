@@ -34,6 +34,7 @@ pub(super) fn gather(unit: &Unit, stored: &mut StoredState) -> Result<Facts, Err
     // such as the bootstrap unit.
     let is_juju_leader = tools.is_leader()?;
     let (peer, goal) = peer_and_goal(unit)?;
+    let config = features::tls::defaults::resolve(&config, peer.as_ref(), stored);
     let storage = features::data::read(unit)?;
     let has_other_units = goal.is_none() && may_have_other_units(unit, is_juju_leader);
     let mut facts = Facts {

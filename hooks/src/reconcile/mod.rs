@@ -128,6 +128,7 @@ fn round(unit: &Unit, secrets: &mut TlsSecrets, grants: &mut GrantLog) -> Result
     // The member's settings depend on the certificates.
     let mut tls = tls::reconcile(unit, &facts, secrets)?;
     facts.security = tls.security.clone();
+    member::join_password::reconcile(unit, &facts, tls.state.phase)?;
     let mut plan = decide(&facts);
     if let MemberPlan::Run(run) = &plan.member_plan
         && backup::restore::reconcile(unit, &facts, run, &mut stored)?
@@ -165,6 +166,7 @@ fn round(unit: &Unit, secrets: &mut TlsSecrets, grants: &mut GrantLog) -> Result
     if let Some(settings) = &outcome.settings {
         let port = settings.options.port;
         endpoints::publish(unit, &facts, &tls.state, outcome.agent.as_ref(), port)?;
+        access::command::install(unit, settings, &tls.state)?;
         monitoring::reconcile(unit, &facts, settings, &tls.state)?;
         outcome.problem = outcome.problem.take().or(endpoints::open_port(unit, port)?);
     }

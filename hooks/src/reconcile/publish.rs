@@ -10,7 +10,7 @@ use crate::features::access::endpoints;
 use crate::features::member::decide::formed;
 use crate::features::member::defaults;
 use crate::features::release::refresh;
-use crate::features::tls::TlsOutcome;
+use crate::features::tls::{self, TlsOutcome};
 use crate::machine::relations::write_entries;
 use crate::machine::unit::Unit;
 use crate::model::agent::AgentStatus;
@@ -126,6 +126,7 @@ fn publish_app(
     }
     let quota = defaults::entry(facts, &plan.location, plan.bootstrap_plan.is_some());
     entries.extend(quota.map(|quota| (defaults::KEY, quota)));
+    entries.extend(tls::defaults::entries(facts));
     entries.extend(further);
     write_entries(unit, &peer.id, Scope::App, &peer.app, &entries)
 }

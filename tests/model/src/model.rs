@@ -2,6 +2,7 @@
 
 mod actions;
 mod change;
+mod exec;
 mod faults;
 mod grow;
 mod inspect;

@@ -1,4 +1,5 @@
-//! What clients get: the [`endpoints`] and the open port, and with option `auth`, users and root's password.
+//! What clients get: the [`endpoints`], the open port, the operator's [`command`], and with option `auth`, users and
+//! root's password.
 //!
 //! The Juju leader publishes an [`AuthState`] in the peer relation and makes the store's users match it, through the
 //! admin socket, which needs no credentials. Enabling takes three steps, so that no related application is locked out:
@@ -13,6 +14,7 @@
 
 pub(crate) mod admission;
 mod all_keys;
+pub(crate) mod command;
 mod decide;
 pub(crate) mod endpoints;
 pub(crate) mod etcd_client;

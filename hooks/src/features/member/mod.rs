@@ -6,6 +6,7 @@
 pub(crate) mod decide;
 pub(crate) mod defaults;
 mod execute;
+pub(crate) mod join_password;
 mod leave;
 mod read;
 pub(crate) mod removal;

@@ -14,7 +14,7 @@ use crate::model::credentials::{CredentialStore, OPERATOR};
 use crate::model::data::{DataDir, Owner, owner_marker};
 use crate::model::error::{Error, FileError};
 use crate::model::facts::Facts;
-use crate::model::paths::Paths;
+use crate::model::paths::{COMMAND_HEADER, Paths};
 
 /// Runs a unit's last hook.
 ///
@@ -33,9 +33,15 @@ pub(crate) fn remove(unit: &Unit) -> Result<(), Error> {
         );
         unit.log(Level::Info, &line);
     }
-    // Other units of this machine run under the same account.
+    // Other units of this machine share the command and the account.
     let is_last = fs::read_dir(unit.paths.settings_of_all()).is_err();
-    if is_last { remove_account(unit) } else { Ok(()) }
+    if !is_last {
+        return Ok(());
+    }
+    if files::starts_with(&unit.paths.command(), COMMAND_HEADER) {
+        files::remove(&unit.paths.command())?;
+    }
+    remove_account(unit)
 }
 
 /// Removes leftovers of an earlier unit with the same name that was removed without running its hooks. Before its first

@@ -1,12 +1,13 @@
 //! The TLS state that the Juju leader publishes in the peer relation's application databag.
 //!
 //! All of it is derived from the unit databags, so a new leader can resume a transition. The only other state is the
-//! key of the built-in CA.
+//! key of the built-in CA, and the [keys of the clients](client_keys).
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+use super::client_keys::{self, ClientKeys};
 use super::crypto::CertificateUsage;
 use super::provider::Offer;
 use super::unit_databag::UnitDatabag;
@@ -14,6 +15,12 @@ use crate::model::credentials::{ActiveCertificate, Credential, MEMBER};
 use crate::model::databag::Entries;
 use crate::model::pem::{blocks, fingerprint};
 use crate::model::phase::{self, Phase, PhaseStep};
+
+/// The client certificates with their private keys. Only an earlier charm, or a Juju without secrets, has this key.
+const CLIENTS_WITH_KEYS: &str = "tls-clients";
+
+/// The client certificates alone. They have another name, because an earlier charm would publish the empty keys.
+const CLIENTS: &str = "tls-client-certificates";
 
 /// The TLS part of the application databag.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -77,8 +84,35 @@ impl AppDatabag {
             new_since_s: serde_json::from_str(text("tls-new-since")).unwrap_or_default(),
             unneeded_since_s: serde_json::from_str(text("tls-unneeded-since")).unwrap_or_default(),
             issued: serde_json::from_str(text("tls-issued")).unwrap_or_default(),
-            clients: serde_json::from_str(text("tls-clients")).ok(),
+            clients: [CLIENTS_WITH_KEYS, CLIENTS]
+                .into_iter()
+                .find_map(|key| serde_json::from_str(text(key)).ok()),
         }
+    }
+
+    /// Adds the clients' private keys. A certificate without its key counts as pending: the secret has changed since the
+    /// databag was read, and another hook follows.
+    pub(super) fn with_keys(mut self, keys: &ClientKeys) -> Self {
+        let Some(clients) = &mut self.clients else { return self };
+        for client in clients.values_mut() {
+            if let Some(key) = keys.get(&client_keys::name(client)) {
+                client.key = key.clone();
+            }
+        }
+        clients.retain(|_, client| !client.key.0.is_empty());
+        self
+    }
+
+    /// Like [`Self::entries`], but moves the clients' private keys to `keys`.
+    pub(super) fn entries_without_keys(&self, keys: &mut ClientKeys) -> Entries {
+        let mut clients = self.clients.clone();
+        for client in clients.iter_mut().flat_map(BTreeMap::values_mut) {
+            keys.insert(client_keys::name(client), std::mem::take(&mut client.key));
+        }
+        let mut entries = self.entries();
+        entries.insert(CLIENTS_WITH_KEYS, String::new());
+        entries.insert(CLIENTS, clients.as_ref().map(json).unwrap_or_default());
+        entries
     }
 
     /// Serializes to databag entries. An empty value removes the key.
@@ -91,7 +125,8 @@ impl AppDatabag {
             ("tls-new-since", some(&self.new_since_s)),
             ("tls-unneeded-since", some(&self.unneeded_since_s)),
             ("tls-issued", some(&self.issued)),
-            ("tls-clients", self.clients.as_ref().map(json).unwrap_or_default()),
+            (CLIENTS_WITH_KEYS, self.clients.as_ref().map(json).unwrap_or_default()),
+            (CLIENTS, String::new()),
         ])
     }
 

@@ -8,6 +8,7 @@ use super::app_databag::{AppDatabag, IssuedCertificate};
 use super::auth_conflict::AuthConflict;
 use super::authority::{BuiltInCa, CERTIFICATE_DAYS};
 use super::certificates;
+use super::client_keys::ClientKeys;
 use super::crypto::{self, KeyAndRequest};
 use super::issuer::ProviderState;
 use super::provider::{Offer, Provider, Responses};
@@ -37,6 +38,8 @@ pub(super) struct Context<'a> {
     pub(super) built_in: Option<BuiltInCa>,
     /// The credentials in the unit's secret. Read only while the unit has none on its disk.
     pub(super) saved: BTreeMap<String, Credential>,
+    /// The private keys of the related applications, from their secret.
+    pub(super) client_keys: ClientKeys,
     /// The last databags of dying units that may still be members.
     pub(super) dying: Vec<UnitDatabag>,
     pub(super) relations: BTreeMap<RelationId, String>,
@@ -45,6 +48,11 @@ pub(super) struct Context<'a> {
 }
 
 impl Context<'_> {
+    /// What the Juju leader has published.
+    pub(super) fn app_databag(&self) -> AppDatabag {
+        AppDatabag::read(&self.peer.app).with_keys(&self.client_keys)
+    }
+
     /// The final target phase.
     pub(super) fn target(&self, current: Phase) -> Phase {
         let is_kept_for_clients = self.has_client_provider && current == Phase::Tls;

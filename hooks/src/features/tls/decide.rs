@@ -39,11 +39,8 @@ pub(super) struct Decision {
 impl Context<'_> {
     /// Creates the CSRs that are due, signs them on the Juju leader, and chooses the CAs to trust.
     pub(super) fn decide(&self, store: CredentialStore) -> Result<Decision, Error> {
-        let mut decision = Decision {
-            store,
-            app_databag: AppDatabag::read(&self.peer.app),
-            ..Decision::default()
-        };
+        let mut decision =
+            Decision { store, app_databag: self.app_databag(), ..Decision::default() };
         let Decision { store, app_databag, .. } = &mut decision;
         // The secret has the credentials of a disk that was lost, or those of an earlier period with TLS on.
         for (purpose, mut credential) in self.saved.clone() {

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use juju::{Scope, SecretContent};
 
 use super::authority::CaStore;
+use super::client_keys::ClientKeyStore;
 use super::decide::Decision;
 use super::{TlsOutcome, secret_values};
 use crate::machine::files::{self, MEMBER_MODE};
@@ -76,13 +77,18 @@ const LABELS: [&str; 2] = ["quorate-certificates", "quorate-certificates-next"];
 #[derive(Debug)]
 pub(crate) struct TlsSecrets {
     pub(super) authority: CaStore,
+    pub(super) client_keys: ClientKeyStore,
     /// A copy of this unit's credentials.
     own: OwnedSecret,
 }
 
 impl Default for TlsSecrets {
     fn default() -> Self {
-        Self { authority: CaStore::default(), own: OwnedSecret::new(LABELS, Scope::Unit) }
+        Self {
+            authority: CaStore::default(),
+            client_keys: ClientKeyStore::default(),
+            own: OwnedSecret::new(LABELS, Scope::Unit),
+        }
     }
 }
 
@@ -93,8 +99,9 @@ impl TlsSecrets {
         Ok(content.map(secret_values::credentials).unwrap_or_default())
     }
 
-    /// Copies this unit's credentials into its secret. Called once at the end of a hook.
+    /// Copies the clients' keys and this unit's credentials into their secrets. Called once at the end of a hook.
     pub(crate) fn save(&mut self, unit: &Unit, tls: &TlsOutcome) -> Result<(), Error> {
+        self.client_keys.save(unit)?;
         if !unit.has_secrets() || tls.offers.is_none() {
             return Ok(());
         }

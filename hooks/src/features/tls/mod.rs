@@ -14,8 +14,9 @@
 //! Certificates come from relation [`certificates`](provider) or from the application's built-in CA ([`authority`]),
 //! for which the Juju leader signs; [`issuer`] chooses between them. A member's key never leaves its unit, unless a
 //! reactive (version 0) provider generates it. A client's key is published in the client's relation, identically by
-//! every unit, and is shared among the units through the peer relation. Changing certificates or trusted CAs needs no
-//! restart, because the member reloads the files. Changing the phase needs a rolling restart.
+//! every unit, and is shared among the units through a secret ([`client_keys`]). Its certificate is revoked when the
+//! relation ends ([`revocations`]). Changing certificates or trusted CAs needs no restart, because the member reloads the
+//! files. Changing the phase needs a rolling restart. Whether TLS is on without an option is decided in [`defaults`].
 //!
 //! The [`client_port`] can have a provider of its own. Keys and certificates are generated and parsed in [`crypto`].
 
@@ -23,16 +24,19 @@ pub(crate) mod app_databag;
 mod auth_conflict;
 mod authority;
 pub(crate) mod certificates;
+mod client_keys;
 mod client_port;
 mod context;
 pub(crate) mod crypto;
 mod deadline;
 mod decide;
+pub(crate) mod defaults;
 mod execute;
 mod handover;
 pub(crate) mod issuer;
 pub(crate) mod provider;
 mod read;
+mod revocations;
 mod secret_values;
 mod status;
 pub(crate) mod unit_databag;
@@ -52,6 +56,7 @@ use crate::model::security::{Security, TlsState};
 use crate::model::status::TlsText;
 use app_databag::AppDatabag;
 use authority::BAG_KEY;
+use client_keys::ClientKeys;
 use context::Context;
 use decide::Decision;
 use provider::Offer;
@@ -76,6 +81,8 @@ pub(crate) struct TlsOutcome {
     offers: Option<BTreeMap<String, Offer>>,
     /// The same for the client port, while it has CAs of its own.
     client_offers: BTreeMap<String, Offer>,
+    /// The private keys of the certificates in `app_entries`.
+    client_keys: ClientKeys,
     /// True for a unit that leaves an application with TLS.
     is_leaving: bool,
     /// True without `goal-state`, which alone shows a removal in every hook.
@@ -99,6 +106,10 @@ pub(crate) fn reconcile(
     if let Some(context) = &context {
         outcome = reconcile_members(unit, context, &found, secrets)?;
         client_port::reconcile(unit, context, found.is_renewal_asked, &mut outcome)?;
+        revocations::reconcile(unit, context, &mut outcome)?;
+        if facts.is_juju_leader {
+            secrets.client_keys.set(outcome.client_keys.clone());
+        }
     }
     if has_client_provider && context.is_none_or(|context| context.issuer.is_none()) {
         outcome.security.problem.get_or_insert_with(|| TlsText::ClientPortNeedsTls.to_string());
@@ -113,7 +124,7 @@ fn reconcile_members(
     found: &CredentialStore,
     secrets: &mut TlsSecrets,
 ) -> Result<TlsOutcome, Error> {
-    let (facts, peer) = (context.facts, context.peer);
+    let facts = context.facts;
     let mut decision = context.decide(found.clone())?;
     let mut app_entries = Entries::new();
     if let Some(built_in) = &decision.built_in {
@@ -130,11 +141,12 @@ fn reconcile_members(
     if let Some(provider) = &context.provider {
         write_entries(unit, &provider.relation, Scope::Unit, &provider.own, &requests)?;
     }
+    let mut client_keys = ClientKeys::new();
     if facts.is_juju_leader {
-        app_entries.extend(app_databag.entries());
+        app_entries.extend(app_entries_of(unit, &app_databag, &mut client_keys));
     }
     let is_changed =
-        facts.is_juju_leader && (store != *found || app_databag != AppDatabag::read(&peer.app));
+        facts.is_juju_leader && (store != *found || app_databag != context.app_databag());
     let due_s = context.due_s(&store, &app_databag);
     let state = TlsState {
         store,
@@ -150,9 +162,15 @@ fn reconcile_members(
         due_s,
         offers: Some(offers),
         client_offers: BTreeMap::new(),
+        client_keys,
         is_leaving: false,
         may_be_dying: facts.goal.is_none(),
     })
+}
+
+/// The entries of `app_databag`. Where Juju has secrets, the clients' private keys go to `keys` instead.
+fn app_entries_of(unit: &Unit, app_databag: &AppDatabag, keys: &mut ClientKeys) -> Entries {
+    if unit.has_secrets() { app_databag.entries_without_keys(keys) } else { app_databag.entries() }
 }
 
 /// A leaving unit requests no certificates. An unreadable secret must not block its removal.

@@ -42,7 +42,8 @@ pub(super) fn read<'a>(
     // An invalid option never turns TLS off, also on a unit that has no last good options or older ones.
     let is_on = AppDatabag::read(&peer.app).phase.accepts_tls();
     let must_stay_on = is_on && (is_set("tls") || is_needed_by_leader);
-    let is_own_wanted = options.is_some_and(|options| options.is_tls) || must_stay_on;
+    // Without any valid options the Juju leader still chooses the first phase, which must not be the plain one.
+    let is_own_wanted = options.map_or(is_set("tls"), |options| options.is_tls) || must_stay_on;
     let provider_state = match &provider {
         Some(_) if store.is_provided() => ProviderState::Issuing,
         Some(provider) => provider.provider_state(),
@@ -76,6 +77,7 @@ pub(super) fn read<'a>(
         issuer,
         built_in,
         saved: if is_empty && issuer.is_some() { secrets.saved(unit)? } else { BTreeMap::new() },
+        client_keys: secrets.client_keys.read(unit)?,
         dying,
         relations: client_relations(unit, is_client_cert_required, auth.is_some())?,
         auth,

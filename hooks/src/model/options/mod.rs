@@ -43,7 +43,7 @@ const GRACE_S: i64 = 300;
 const GRACE_S_MAX: u64 = 7 * 24 * 3600;
 
 /// Flags that only the charm may set, because they tie the member to its unit.
-const OWN_FLAGS: [&str; 16] = [
+const OWN_FLAGS: [&str; 17] = [
     "admin-socket",
     "advertise-client-urls",
     "config-file",
@@ -57,6 +57,7 @@ const OWN_FLAGS: [&str; 16] = [
     "initial-cluster",
     "initial-cluster-state",
     "initial-cluster-token",
+    "join-password-file",
     "join-seeds",
     "join-seeds-file",
     "name",

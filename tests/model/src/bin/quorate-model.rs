@@ -120,6 +120,15 @@ enum Command {
         /// `name=value`
         params: Vec<String>,
     },
+    /// Run a command on a unit: `exec --unit etcd/0 -- quoratectl put greeting hello`.
+    Exec {
+        /// Unit.
+        #[arg(long)]
+        unit: String,
+        /// A command with its arguments, or one script.
+        #[arg(required = true)]
+        words: Vec<String>,
+    },
     /// Show options or set them: `config etcd`, `config etcd port=2400`.
     Config(settings::Config),
     /// Run update-status on every unit now.
@@ -377,6 +386,7 @@ fn run(model: &Model, ends: &AtomicBool, command: Command) -> Result<String> {
         Command::Run { unit, action, params } => {
             return action_text(model, &unit, &action, &params);
         }
+        Command::Exec { unit, words } => return exec_text(model, &unit, &words),
         Command::Config(config) => return config.run(model),
         Command::UpdateStatus => model.update_status(),
         Command::Refresh { charm, resource } => {
@@ -403,6 +413,15 @@ fn relate(model: &Model, one: &str, other: &str) -> Result<()> {
         }
     }
     model.relate(one, other).map(drop)
+}
+
+fn exec_text(model: &Model, unit: &str, words: &[String]) -> Result<String> {
+    let answer = model.exec(unit, words)?;
+    let text = answer.stdout + &answer.stderr;
+    if answer.code != 0 {
+        return Err(Error::new(format!("{text}exit code {}", answer.code)));
+    }
+    Ok(text)
 }
 
 fn action_text(model: &Model, unit: &str, action: &str, params: &[String]) -> Result<String> {

@@ -87,7 +87,8 @@ pub(super) enum Command {
     Exec {
         #[arg(long)]
         unit: String,
-        script: String,
+        #[arg(required = true)]
+        words: Vec<String>,
     },
     Ssh {
         /// In a terminal Juju would otherwise allocate one, which mixes errors and carriage returns into the output.

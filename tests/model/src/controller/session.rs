@@ -70,7 +70,7 @@ impl Session {
             Command::ShowUnit { unit, format: Format::Json } => return report::unit(model, &unit),
             Command::DebugLog { .. } => return Ok(report::failed_hooks(model)),
             Command::Run(run) => return task::run(model, &run),
-            Command::Exec { unit, script } => return remote::exec(model, &unit, &script),
+            Command::Exec { unit, words } => return remote::exec(model, &unit, &words),
             Command::Ssh { words, .. } => {
                 return remote::ssh(model, &words[0], &words[1..].join(" "));
             }

@@ -19,6 +19,7 @@ pub fn add(suite: &mut Suite<'_>) {
     cases!(
         suite.case(),
         option::without_tls_backups_and_actions_work,
+        option::without_tls_units_join_with_the_shared_password,
         option::authentication_enabled_by_hand_stays,
         option::snapshot_restore_and_rebuild_keep_authentication
     );

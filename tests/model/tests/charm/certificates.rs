@@ -46,6 +46,7 @@ pub fn add(suite: &mut Suite<'_>) {
         credentials::credentials_are_required_with_client_cert_auth,
         credentials::credentials_without_tls_are_refused_with_what_to_do
     );
+    cases!(suite.on_both_jujus(), tls::closed::access_ends_with_the_relation);
     cases!(suite.case_with(proxied::server()), proxied::proxy_of_real_etcd_serves);
     crate::clock::add_real(suite);
     suite.case("seed_00", || seeds::life(0));

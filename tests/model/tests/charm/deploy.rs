@@ -4,7 +4,7 @@ use crate::common::Etcd;
 
 /// A single unit bootstraps the cluster and reports it in its status.
 pub fn one_unit_becomes_a_cluster() {
-    let etcd = Etcd::healthy(1, 1);
+    let etcd = Etcd::closed(1, 1);
     etcd.store().put("greeting", "hello");
     assert_eq!(etcd.store().get("greeting").as_deref(), Some("hello"));
     let status = etcd.model.status();
@@ -15,14 +15,14 @@ pub fn one_unit_becomes_a_cluster() {
 
 /// All units of a deploy find each other.
 pub fn three_units_at_deploy_become_one_cluster() {
-    let etcd = Etcd::healthy(2, 3);
+    let etcd = Etcd::closed(2, 3);
     etcd.store().put("greeting", "hello");
     assert_eq!(etcd.store().get_everywhere("greeting"), vec![Some("hello".to_owned()); 3]);
 }
 
 /// Units that come later get what was written before them.
 pub fn two_units_added_at_once_join() {
-    let etcd = Etcd::healthy(3, 1);
+    let etcd = Etcd::closed(3, 1);
     etcd.store().put("before", "kept");
     etcd.model.add_units("etcd", 2, &[]).unwrap();
     etcd.becomes_healthy();

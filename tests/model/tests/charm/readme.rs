@@ -1,39 +1,26 @@
-//! The `juju` commands of the README and the guide, as printed.
+//! The `juju` commands of the guide, as printed.
 
 use std::collections::BTreeMap;
 
 use model::Version;
-use quorate_tests::{PrintedCommands, Recipes};
+use quorate_tests::Recipes;
 use serde_json::Value;
 
 use super::actions::done;
 use super::backups::s3;
 use super::common::Etcd;
 use super::lifecycle::{CHARM, Workstation};
-use super::relations::read_through;
-
-pub fn readme_juju_commands_run_as_printed() {
-    let juju = Workstation::new(Version::V3_6, 72);
-    juju.deploy_client("myapp", "etcd-proxy");
-    let mut lines = PrintedCommands::of("README.md").lines();
-    lines.retain(|line| line.starts_with("juju "));
-    juju.run(&lines.join("\n"));
-    let member =
-        |number| format!("etcd-{number}=http://{}:2380", juju.address(&format!("etcd/{number}")));
-    let cluster = [0, 1, 2].map(member).join(",");
-    juju.settle("every unit publishes the members", || {
-        let bags = juju.published("myapp", "proxy");
-        bags.len() == 3 && bags.values().all(|bag| bag.get("cluster") == Some(&cluster))
-    });
-    juju.store().put("key", "value");
-    assert_eq!(read_through(&cluster, "key").as_deref(), Some("value"));
-    juju.becomes_healthy();
-}
 
 pub fn guide_juju_commands_run_as_printed() {
     let (mut guide, juju) = (Recipes::of("juju"), Workstation::new(Version::V3_6, 72));
     juju.deploy_client("myapp", "etcd");
-    for section in ["Deploy", "Check cluster health", "Connect applications", "monitor.md"] {
+    for section in [
+        "Deploy",
+        "Check cluster health",
+        "Read and write keys",
+        "Connect applications",
+        "monitor.md",
+    ] {
         juju.run(&guide.take(section));
     }
     juju.settle("the collector has a target", || {
@@ -59,8 +46,7 @@ pub fn guide_juju_commands_run_as_printed() {
     juju.exec("etcd/0", "mkdir -p /home/ubuntu").unwrap();
     juju.run(&guide.take("secure.md"));
     juju.settle("authentication is enabled", || juju.admin("etcd/0", "auth")["enabled"] == true);
-    let connect =
-        guide.take("Connect as the operator").replace("10.0.0.1", &juju.address("etcd/0"));
+    let connect = guide.take("Connect as the operator");
     assert_eq!(juju.run(&connect.replace("get x", "get key")), "key\nvalue\n");
     juju.becomes_healthy();
 }
@@ -74,7 +60,7 @@ fn find_a_deletion(juju: &Workstation, search: &str) {
     juju.exec("etcd/1", "seq -f %01000g 17000 | gzip > /var/log/quorate-etcd-1/audit-old.log.gz")
         .unwrap();
     juju.store().put("app/greeting", "hello");
-    juju.run(&format!("etcdctl --endpoints {}:2379 del app/greeting", juju.address("etcd/1")));
+    juju.run("juju exec --unit etcd/1 -- quoratectl del app/greeting");
     juju.settle("the deletion is found", || juju.run(search).contains("DeleteRange"));
 }
 

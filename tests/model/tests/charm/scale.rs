@@ -28,7 +28,7 @@ pub fn scale_1_3_5_3_1_under_load() {
 
 /// The Juju leader can be removed like any other unit.
 pub fn the_juju_leader_is_removed() {
-    let etcd = Etcd::healthy(12, 3);
+    let etcd = Etcd::closed(12, 3);
     etcd.store().put("before", "kept");
     remove(&etcd, &[&etcd.juju_leader()]);
     assert_eq!(etcd.store().get_everywhere("before"), vec![Some("kept".to_owned()); 2]);

@@ -42,6 +42,7 @@ impl<'a> ClientPort<'a> {
             issuer: is_related.then_some(Issuer::Provider),
             built_in: None,
             saved: BTreeMap::new(),
+            client_keys: of_members.client_keys.clone(),
             dying: dying.collect(),
             relations: of_members.relations.clone(),
             auth: None,
@@ -53,7 +54,7 @@ impl<'a> ClientPort<'a> {
     /// Creates the CSRs that are due, and chooses the CAs to trust.
     pub(super) fn decide(&self, store: CredentialStore) -> Result<Decision, Error> {
         let context = &self.context;
-        let mut app_databag = AppDatabag::read(&context.peer.app);
+        let mut app_databag = context.app_databag();
         let is_issuing = context.provider_state == ProviderState::Issuing;
         if context.facts.is_juju_leader && is_issuing && app_databag.trust.is_empty() {
             app_databag.trust.clone_from(&self.members.trust);

@@ -19,7 +19,7 @@ use super::context::Context;
 use super::decide::Decision;
 use super::provider::CLIENT_ENDPOINT;
 use super::unit_databag::UnitDatabag;
-use super::{TlsOutcome, execute, read};
+use super::{TlsOutcome, app_entries_of, execute, read};
 use crate::machine::relations::write_entries;
 use crate::machine::unit::Unit;
 use crate::model::credentials::{CredentialStore, MEMBER};
@@ -70,7 +70,7 @@ pub(super) fn reconcile(
         return Ok(());
     }
     if facts.is_juju_leader {
-        let text = databags::nested(app_databag.entries());
+        let text = databags::nested(app_entries_of(unit, &app_databag, &mut outcome.client_keys));
         outcome.is_changed |= text != published;
         outcome.app_entries.insert(KEY, text);
     }

@@ -149,6 +149,25 @@ pub fn without_tls_backups_and_actions_work() {
     etcd.becomes_healthy();
 }
 
+/// Without TLS no certificate proves who a joining member is. A new unit and a unit that lost its data still join.
+pub fn without_tls_units_join_with_the_shared_password() {
+    let etcd = deployed(95, 1, Version::V3_6, &[("auth", "true")]);
+    becomes_enabled(&etcd);
+    etcd.model.add_units(APP, 2, &[]).unwrap();
+    etcd.becomes_healthy();
+
+    etcd.model.kill_machine("etcd/2").unwrap();
+    std::fs::remove_dir_all(etcd.data_dir("etcd/2").join("member")).unwrap();
+    etcd.model.start_machine("etcd/2").unwrap();
+    etcd.allow_update_status();
+    etcd.becomes_healthy();
+    assert_eq!(restarts(&etcd), 0);
+
+    let file = etcd.model.root("etcd/2").unwrap().join("etc/quorate/etcd-2/join-password");
+    let password = std::fs::read_to_string(file).unwrap();
+    assert!(!format!("{:?}{:?}", etcd.model.log(), etcd.peer_bag(APP)).contains(&password));
+}
+
 /// The option neither changes an operator's password nor disables an operator's authentication, and it reports the v2
 /// guest.
 pub fn authentication_enabled_by_hand_stays() {

@@ -7,13 +7,13 @@ use serde_json::json;
 
 use super::{NO_SCHEDULE, all_have, create, with_directory};
 use crate::actions::{done, failed};
-use crate::common::{APP, Etcd, is_extended};
+use crate::common::{APP, CLOSED, Etcd, is_extended};
 
 /// Restores three units. Then restores again on one unit while the other two are down. Those two come back with a
 /// quorum of the replaced cluster.
 pub fn backups_restore_three_units_even_after_quorum_loss() {
     let directory = tempfile::tempdir().unwrap();
-    let etcd = with_directory(71, 3, &directory, &[NO_SCHEDULE]);
+    let etcd = with_directory(71, 3, &directory, &[NO_SCHEDULE, CLOSED[0], CLOSED[1]]);
     etcd.store().put("key", "saved");
     let backup = create(&etcd, "etcd/1");
     etcd.store().put("key", "later");

@@ -1,6 +1,7 @@
 //! The application under test, in a model of its own.
 
 use std::cell::Cell;
+use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::path::PathBuf;
 use std::process::Command;
@@ -12,9 +13,15 @@ use serde_json::Value;
 
 use super::{Store, tree};
 use crate::fake::Fake;
+use crate::safety::gateway::Gateway;
 
 /// Name of the application.
 pub const APP: &str = "etcd";
+/// Leaves the options unset that [`OPEN`] sets, as a deployment without options does.
+pub const CLOSED: [(&str, &str); 2] = [("tls", UNSET), ("client-cert-auth", UNSET)];
+/// The options of a test that names no other value. Most tests are not about TLS, and inspect the members' ports.
+const OPEN: [(&str, &str); 2] = [("tls", "false"), ("client-cert-auth", "false")];
+const UNSET: &str = "(unset)";
 /// Timeout for the cluster to reach the expected state.
 pub const SETTLE: Duration = Duration::from_secs(120);
 /// The same on simulated time, where only the regular update-status hooks run.
@@ -72,7 +79,10 @@ impl Etcd {
         } else {
             Self::of(Model::new(options).expect("a model"))
         };
-        etcd.model.deploy(&etcd.charm(), APP, count, config, storage).expect("deploy");
+        let mut config = BTreeMap::from_iter(OPEN.iter().chain(config).copied());
+        config.retain(|_, value| *value != UNSET);
+        let config = Vec::from_iter(config);
+        etcd.model.deploy(&etcd.charm(), APP, count, &config, storage).expect("deploy");
         etcd
     }
 
@@ -115,6 +125,11 @@ impl Etcd {
         let etcd = Self::deployed(seed, count);
         etcd.becomes_healthy();
         etcd
+    }
+
+    /// A healthy application of `count` units, deployed with no option.
+    pub fn closed(seed: u64, count: u32) -> Self {
+        Self::healthy_on(Options::default().juju, seed, count, &CLOSED)
     }
 
     /// A healthy application on the given Juju version, with options.
@@ -306,13 +321,31 @@ impl Etcd {
         self.units().iter().map(|unit| self.client_url(unit)).collect()
     }
 
-    /// A client that connects only to `units`.
+    /// A client that connects only to `units`. Under TLS it has the operator's certificate.
     pub fn store_of(&self, units: &[String]) -> Store<'_> {
         let urls: Vec<_> = units.iter().map(|unit| self.client_url(unit)).collect();
+        if self.peer_bag(APP).get("tls-phase").is_some_and(|phase| phase == "tls") {
+            return Store::over_tls(
+                self.fake.as_deref().map(|fake| (&self.model, fake)),
+                self.operators(units),
+            );
+        }
         match &self.fake {
             Some(fake) => Store::simulated(&self.model, fake, urls),
             None => Store::new(&urls),
         }
+    }
+
+    /// For each unit, a client with the files of the unit's command `quoratectl`.
+    fn operators(&self, units: &[String]) -> Vec<Gateway> {
+        let operator = |unit: &String| {
+            let root = self.model.root(unit).expect("the unit has a machine");
+            let directory = root.join(format!("etc/quorate/{}/tls", unit.replace('/', "-")));
+            let read = |name| std::fs::read_to_string(directory.join(name)).unwrap_or_default();
+            let url = self.client_url(unit).replace("http:", "https:");
+            Gateway { url, trust: read("operator-trust.pem"), identity: read("operator.pem") }
+        };
+        units.iter().map(operator).collect()
     }
 
     /// A client that uses all units' client ports.

@@ -2,11 +2,15 @@
 
 use std::time::Duration;
 
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
 use model::Model;
 use quorate_tests::{Client, pb};
+use serde_json::json;
 use tokio::runtime::{Builder, Runtime};
 
 use crate::fake::Fake;
+use crate::safety::gateway::Gateway;
 
 /// Timeout of one attempt.
 const TRY_MAX: Duration = Duration::from_secs(3);
@@ -23,7 +27,8 @@ pub struct Store<'a> {
 
 enum Members<'a> {
     Real(Runtime, Vec<Client>),
-    Fake(&'a Model, &'a Fake, Vec<String>),
+    Tls(Vec<Gateway>),
+    Fake(&'a Model, &'a Fake, Vec<Gateway>),
 }
 
 impl<'a> Store<'a> {
@@ -40,7 +45,16 @@ impl<'a> Store<'a> {
 
     /// A client of the fake members at these URLs.
     pub(super) fn simulated(model: &'a Model, fake: &'a Fake, urls: Vec<String>) -> Self {
-        Self { count: urls.len(), members: Members::Fake(model, fake, urls) }
+        Self::over_tls(Some((model, fake)), urls.into_iter().map(Gateway::anonymous).collect())
+    }
+
+    /// A client with certificates, of real members or of those of a `simulation`.
+    pub fn over_tls(simulation: Option<(&'a Model, &'a Fake)>, gateways: Vec<Gateway>) -> Self {
+        let count = gateways.len();
+        match simulation {
+            Some((model, fake)) => Self { members: Members::Fake(model, fake, gateways), count },
+            None => Self { members: Members::Tls(gateways), count },
+        }
     }
 
     /// Writes a key and returns the revision. Panics if no member accepts the write within 20 s.
@@ -57,7 +71,16 @@ impl<'a> Store<'a> {
                     .map_err(|error| error.to_string())?;
                 Ok(answer.header.map_or(0, |header| header.revision))
             }
-            Members::Fake(_, fake, urls) => fake.world().put(&urls[member], "", "", key, value),
+            Members::Tls(gateways) => {
+                let request =
+                    json!({ "key": STANDARD.encode(key), "value": STANDARD.encode(value) });
+                let answer = gateways[member].call("/v3/kv/put", &request)?;
+                Ok(answer["header"]["revision"].as_str().unwrap().parse().unwrap())
+            }
+            Members::Fake(_, fake, gateways) => {
+                let Gateway { url, trust, identity } = &gateways[member];
+                fake.world().put(url, trust, identity, key, value)
+            }
         })
     }
 
@@ -80,8 +103,15 @@ impl<'a> Store<'a> {
                     .map_err(|error| error.to_string())?;
                 Ok(answer.kvs.first().map(|kv| String::from_utf8_lossy(&kv.value).into_owned()))
             }
-            Members::Fake(_, fake, urls) => {
-                Ok(fake.world().range(&urls[member], "", "")?.remove(key))
+            Members::Tls(gateways) => {
+                let answer = gateways[member]
+                    .call("/v3/kv/range", &json!({ "key": STANDARD.encode(key) }))?;
+                let decode = |value| String::from_utf8(STANDARD.decode(value).unwrap()).unwrap();
+                Ok(answer["kvs"][0]["value"].as_str().map(decode))
+            }
+            Members::Fake(_, fake, gateways) => {
+                let Gateway { url, trust, identity } = &gateways[member];
+                Ok(fake.world().range(url, trust, identity)?.remove(key))
             }
         })
     }
@@ -94,7 +124,7 @@ impl<'a> Store<'a> {
     ) -> T {
         let created = std::time::Instant::now();
         let elapsed = || match self.members {
-            Members::Real(..) => created.elapsed(),
+            Members::Real(..) | Members::Tls(_) => created.elapsed(),
             Members::Fake(model, ..) => model.elapsed(),
         };
         let until = elapsed() + TRIES_MAX;
@@ -108,7 +138,7 @@ impl<'a> Store<'a> {
                 ),
             }
             match self.members {
-                Members::Real(..) => std::thread::sleep(PAUSE),
+                Members::Real(..) | Members::Tls(_) => std::thread::sleep(PAUSE),
                 Members::Fake(model, ..) => model.wait(PAUSE),
             }
         }

@@ -10,7 +10,7 @@ mod provider;
 mod suite;
 mod tree;
 
-pub use application::{APP, Etcd, without_reminder, wrong_members};
+pub use application::{APP, CLOSED, Etcd, without_reminder, wrong_members};
 pub use client::Store;
 pub use etcdctl::{Etcdctl, SteadyWrites, unpacked, with_files};
 pub use load::{Load, WRITE_MAX};

@@ -53,6 +53,7 @@ pub(super) struct Member {
     peer_certificate: Pem,
     peer_trust: Pem,
     client_trust: Pem,
+    client_crl: Pem,
     pub(super) read_at: Duration,
     pub(super) reload_at: Duration,
 }
@@ -106,6 +107,7 @@ impl Member {
             peer_certificate: Pem::default(),
             peer_trust: Pem::default(),
             client_trust: Pem::default(),
+            client_crl: Pem::default(),
             read_at: now,
             reload_at: now,
         };
@@ -167,6 +169,7 @@ impl Member {
             ("ETCD_PEER_CERT_FILE", &mut self.peer_certificate),
             ("ETCD_PEER_TRUSTED_CA_FILE", &mut self.peer_trust),
             ("ETCD_TRUSTED_CA_FILE", &mut self.client_trust),
+            ("ETCD_CLIENT_CRL_FILE", &mut self.client_crl),
         ];
         let mut is_complete = true;
         for (name, pem) in files {
@@ -177,6 +180,12 @@ impl Member {
             }
         }
         is_complete
+    }
+
+    /// Searches the CRL's bytes, in which a random serial number appears nowhere else.
+    fn has_revoked(&self, serial: &str) -> bool {
+        let lists = tls::pem::parse(&self.client_crl.0).unwrap_or_default();
+        lists.iter().any(|list| base16ct::lower::encode_string(&list.der).contains(serial))
     }
 
     /// Empty if the variable is not set.
@@ -277,7 +286,7 @@ impl World {
         if url.starts_with("https:") {
             let remember = |found: &Inspected| {
                 name.clone_from(&found.common_name);
-                true
+                !member.has_revoked(&found.serial)
             };
             let is_accepted = match certificate {
                 _ if member.client_trust.0.is_empty() => true,

@@ -9,7 +9,8 @@ use super::{CHARM, Workstation};
 pub fn a_dead_raft_leader_is_replaced_and_cleaned_up() {
     let juju = Workstation::new(Version::V3_6, 31);
     juju.run(&format!("juju deploy {CHARM} etcd -n 3\njuju status"));
-    juju.store().put("before", "kept");
+    let store = juju.store();
+    store.put("before", "kept");
     let (mut units, mut leader) = (Vec::from_iter(juju.units().into_keys()), None);
     juju.settle("a member is the raft leader", || {
         leader = units.iter().position(|unit| juju.admin(unit, "status")["is_leader"] == true);
@@ -17,7 +18,7 @@ pub fn a_dead_raft_leader_is_replaced_and_cleaned_up() {
     });
     let dead = units.remove(leader.unwrap());
     juju.power_off(&dead);
-    juju.store().put("during", "taken");
+    store.put("during", "taken");
     juju.settle("the others are active, and report the loss", || {
         let status = juju.units();
         let shown = || units.iter().map(|unit| &status[unit]["workload-status"]);

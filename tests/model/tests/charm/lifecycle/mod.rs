@@ -1,6 +1,7 @@
 //! The lifecycles that an operator drives with the `juju` client. They run on the stand-in, or with
 //! `cargo xtask test --juju` on a real controller. Only [`cloud`] knows the difference.
 
+mod closed;
 mod cloud;
 mod lost_unit;
 mod refresh;
@@ -14,7 +15,7 @@ use crate::readme;
 
 pub fn add(suite: &mut Suite<'_>) {
     let etcdctl = quorate_tests::etcdctl().ok_or_else(|| "no etcdctl on this machine".to_owned());
-    cases!(suite.case(), readme::readme_juju_commands_run_as_printed);
+    cases!(suite.case(), closed::readme_deploys_a_closed_application);
     cases!(suite.case_with(etcdctl), readme::guide_juju_commands_run_as_printed);
     cases!(
         suite.case(),
@@ -24,6 +25,10 @@ pub fn add(suite: &mut Suite<'_>) {
     for (name, juju, variable) in cloud::refreshes() {
         let charm = std::env::var(variable).map_err(|_| {
             format!("needs a released charm in {variable}: run `cargo xtask test --all`")
+        });
+        let earlier = charm.clone();
+        suite.case_with(format!("refresh_without_options_from_{name}"), charm.clone(), move || {
+            refresh::without_options(*juju, earlier.unwrap().as_ref());
         });
         suite.case_with(format!("refresh_from_{name}"), charm.clone(), move || {
             refresh::under_writes(*juju, charm.unwrap().as_ref());

@@ -6,8 +6,9 @@ use std::path::Path;
 use model::Version;
 use quorate_tests::PrintedCommands;
 
-use super::Workstation;
+use super::{CHARM, Workstation};
 use crate::common::{Etcdctl, SteadyWrites};
+use crate::safety::gateway::Gateway;
 
 /// The endpoints for clients, with their interfaces. Each is related to an application of its own name.
 const CLIENTS: [(&str, &str); 3] = [("db", "etcd"), ("client", "etcd"), ("proxy", "etcd-proxy")];
@@ -50,6 +51,42 @@ pub fn under_writes(version: Version, earlier: &Path) {
     juju.run("juju add-unit etcd\njuju status");
     assert_eq!(refreshed_members(&juju), 4);
     assert_eq!(member_settings(&juju, "etcd/3"), member_settings(&juju, "etcd/0"));
+}
+
+/// An application without options keeps plain HTTP, also on a unit that is added afterwards. One with only `tls=true` now
+/// demands certificates, and its related application keeps working. Both can return to the earlier charm.
+pub fn without_options(version: Version, earlier: &Path) {
+    let juju = Workstation::new(version, 88);
+    juju.fetch(earlier, "earlier.charm");
+    juju.deploy_client("db", "etcd");
+    juju.run("juju deploy ./earlier.charm etcd\njuju integrate db:etcd etcd:db\njuju status");
+    let client = |unit: &str| {
+        Etcdctl::of_databag(&juju.published("db", "db").remove(unit).unwrap_or_default())
+    };
+    let refresh = |charm: &str| juju.run(&format!("juju refresh etcd --path {charm}\njuju status"));
+    let stranger = |scheme| {
+        Gateway::anonymous(format!("{scheme}://{}:2379", juju.address("etcd/0"))).version()
+    };
+    refresh(CHARM);
+    juju.run("juju add-unit etcd\njuju status");
+    assert_eq!(refreshed_members(&juju), 2);
+    assert!(stranger("http").is_ok() && !member_settings(&juju, "etcd/1").contains("https"));
+    juju.run("juju exec --unit etcd/1 -- quoratectl put key kept");
+
+    refresh("./earlier.charm");
+    juju.run("juju config etcd tls=true tls-grace=0");
+    juju.settle("only TLS is served", || stranger("http").is_err() && stranger("https").is_ok());
+    juju.becomes_healthy();
+    let related = client("etcd/1");
+    refresh(CHARM);
+    juju.settle("certificates are demanded", || stranger("https").is_err());
+    juju.becomes_healthy();
+    assert_eq!(related.get("key"), "kept");
+
+    juju.run("juju config etcd client-cert-auth=true");
+    refresh("./earlier.charm");
+    assert!(stranger("https").is_err());
+    assert_eq!(["etcd/0", "etcd/1"].map(|unit| client(unit).get("key")), ["kept"; 2]);
 }
 
 /// Returns the client of the relation `db`.
@@ -100,10 +137,10 @@ fn assert_unchanged(before: &BTreeMap<String, String>, after: &BTreeMap<String, 
     }
 }
 
-/// A member's variables, without its name, its address and its machine's root directory.
+/// A member's variables, without its name, its address, its machine's root directory and the files that a refresh adds.
 fn member_settings(juju: &Workstation, unit: &str) -> String {
     let name = unit.replace('/', "-");
-    let text = juju.exec(unit, &format!("grep -v '^#' /etc/quorate/{name}/member.env")).unwrap();
+    let text = juju.exec(unit, &format!("grep -v -e '^#' -e _CRL_FILE= -e _JOIN_PASSWORD_FILE= /etc/quorate/{name}/member.env")).unwrap();
     let root = juju.exec(unit, "echo /").unwrap();
     text.replace(&root, "/").replace(&juju.address(unit), "ADDRESS").replace(&name, "NAME")
 }

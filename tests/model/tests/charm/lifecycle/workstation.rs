@@ -16,6 +16,7 @@ use zip::write::SimpleFileOptions;
 
 use super::cloud::Cloud;
 use crate::common::{APP, Store, tree, wrong_members};
+use crate::safety::gateway::Gateway;
 
 /// The file that `cargo xtask charm` writes on amd64. The charm under test takes its place.
 pub const CHARM: &str = "./target/charm/quorate_amd64.charm";
@@ -158,10 +159,22 @@ impl Workstation {
         self.field(unit, "public-address")
     }
 
-    /// A client of all units.
+    /// A client of all units, with the operator's certificate of the first unit that runs.
     pub fn store(&self) -> Store<'static> {
-        let url = |unit: &String| format!("http://{}:2379", self.address(unit));
-        Store::new(&Vec::from_iter(self.units().keys().map(url)))
+        let units = self.units();
+        let is_up = |(_, shown): &(&String, &Value)| shown["juju-status"]["current"] != "lost";
+        let read = |(unit, _): (&String, &Value)| {
+            let directory = format!("/etc/quorate/{}/tls", unit.replace('/', "-"));
+            let file = |name| self.exec(unit, &format!("cat {directory}/{name}")).ok();
+            Some((file("operator-trust.pem")?, file("operator.pem")?))
+        };
+        let (trust, identity) = units.iter().filter(is_up).find_map(read).expect("a unit has TLS");
+        let gateway = |unit: &String| Gateway {
+            url: format!("https://{}:2379", self.address(unit)),
+            trust: trust.clone(),
+            identity: identity.clone(),
+        };
+        Store::over_tls(None, units.keys().map(gateway).collect())
     }
 
     /// The results of an action, also of a failed one.

@@ -10,14 +10,16 @@ pub const BACKUP_DIRECTORY: &str = "$BACKUPS";
 
 /// Valid values of options whose default suggests none. Any other integer is doubled, and any other string is tried
 /// only with its default and with an invalid value.
-const VALUES: [(&str, &[&str]); 8] = [
+const VALUES: [(&str, &[&str]); 10] = [
     ("auto-compaction-retention", &["1", "500"]),
     ("auto-compaction-mode", &["revision"]),
     ("backup-directory", &[BACKUP_DIRECTORY]),
     ("backup-full-every", &["1h30m"]),
     ("backup-incremental-every", &["2s"]),
+    ("client-cert-auth", &["false"]),
     ("extra-args", &["--snapshot-count=20"]),
     ("quota-backend-bytes", &["67108864", "-1"]),
+    ("tls", &["false"]),
     ("tls-grace", &["1"]),
 ];
 

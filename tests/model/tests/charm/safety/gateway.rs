@@ -20,9 +20,10 @@ const REQUEST_MAX: Duration = Duration::from_secs(3);
 pub struct Gateway {
     /// The client URL.
     pub url: String,
-    trust: String,
+    /// The CA certificates.
+    pub trust: String,
     /// The certificate and its key; empty for an anonymous client.
-    identity: String,
+    pub identity: String,
 }
 
 impl Gateway {
@@ -73,11 +74,17 @@ impl Gateway {
     pub fn answers(&self, etcd: &Etcd) -> bool {
         match &etcd.fake {
             Some(fake) => fake.world().answers_anonymous(&self.url),
-            None => self.send(|client| client.get(format!("{}/version", self.url))).is_ok(),
+            None => self.version().is_ok(),
         }
     }
 
-    fn call(&self, path: &str, body: &Value) -> Result<Value, String> {
+    /// The versions of a real member, which both of its ports serve.
+    pub fn version(&self) -> Result<Value, String> {
+        self.send(|client| client.get(format!("{}/version", self.url)))
+    }
+
+    /// Posts a request to a real member.
+    pub fn call(&self, path: &str, body: &Value) -> Result<Value, String> {
         self.send(|client| client.post(format!("{}{path}", self.url)).body(body.to_string()))
     }
 

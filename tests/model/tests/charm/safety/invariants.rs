@@ -60,7 +60,6 @@ fn published(etcd: &Etcd) -> BTreeSet<Gateway> {
 }
 
 /// The protection that the cluster has reached, and must keep while the operator still asks for it.
-#[derive(Default)]
 pub struct Protection {
     has_tls: bool,
     demands_certificate: bool,
@@ -69,12 +68,20 @@ pub struct Protection {
 }
 
 impl Protection {
+    /// A new application has what its options ask for from its first hook on.
+    pub fn at_deployment(etcd: &Etcd) -> Self {
+        let mut protection =
+            Self { has_tls: true, demands_certificate: true, ports: BTreeSet::new() };
+        protection.follow_operator(etcd, false);
+        protection
+    }
+
     /// Gives up what the operator no longer asks for. Call this after every command.
     pub fn follow_operator(&mut self, etcd: &Etcd, has_provider: bool) {
         let ports = ["port", "management-port"].map(|name| option(etcd, name).parse::<u16>());
         self.ports.extend(ports.into_iter().flatten());
-        self.has_tls &= has_provider || option(etcd, "tls") == "true";
-        self.demands_certificate &= self.has_tls && option(etcd, "client-cert-auth") == "true";
+        self.has_tls &= has_provider || option(etcd, "tls") != "false";
+        self.demands_certificate &= self.has_tls && option(etcd, "client-cert-auth") != "false";
     }
 
     /// Records what all units have reached. Call this only while no hook is pending.

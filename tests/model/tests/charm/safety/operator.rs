@@ -77,7 +77,7 @@ pub fn run(seed: u64) {
         stage: "the deployment".into(),
         has_quorum: true,
         history: History::default(),
-        protection: Protection::default(),
+        protection: Protection::at_deployment(&etcd),
         checked_at: Duration::ZERO,
         stopped_agent: None,
         provider: None,

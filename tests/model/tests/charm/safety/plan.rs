@@ -9,6 +9,7 @@ use model::{FaultKind, Version};
 use serde_json::{Map, Value, json};
 use sha2::{Digest, Sha256};
 
+use crate::common::CLOSED;
 use crate::safety::catalog::Catalog;
 
 /// Steps of one seed, not counting Juju's faults.
@@ -85,7 +86,7 @@ impl Plan {
         let mut random = Random { seed, draws: 0 };
         let units = [1, 2, 3, 3][random.below(4) as usize];
         let mut config = vec![("tls-grace", "0")];
-        config.extend(SECURITY.map(|name| (name, ["false", "true"][random.below(2) as usize])));
+        config.extend(CLOSED.map(|unset| [(unset.0, "false"), unset][random.below(2) as usize]));
         let up = (0..units).map(|number| format!("etcd/{number}")).collect();
         let mut planner =
             Planner { random, catalog, next_unit: units, state: State { up, ..State::default() } };

@@ -62,6 +62,13 @@ pub fn add(suite: &mut Suite<'_>) {
     suite.simulated("data_is_handed_over_without_goal_state", || {
         handover::provider_replaced(Version::V3_6, false)
     });
+    cases!(
+        suite.scenario(),
+        tls::closed::new_application_is_never_open,
+        tls::closed::peer_databags_hold_no_private_key,
+        tls::closed::access_ends_with_the_relation,
+        tls::closed::access_ends_with_the_relation_under_a_provider
+    );
     crate::clock::add_simulated(suite);
     client_ca::add(suite);
     data::add(suite);

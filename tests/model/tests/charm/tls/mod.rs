@@ -1,6 +1,7 @@
 //! The TLS tests, by topic, and their shared helpers.
 
 pub mod client_ca;
+pub mod closed;
 pub mod credentials;
 pub mod extra_sans;
 pub mod own;

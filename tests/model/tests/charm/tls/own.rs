@@ -29,9 +29,8 @@ pub fn own_ca_from_deployment() {
             (health.results.get("members-reachable")? == "3").then_some(())
         });
     }
-    let mut app = etcd.peer_bag(APP);
+    let app = etcd.peer_bag(APP);
     assert!(!app.contains_key("tls-authority"), "the key is in a secret");
-    app.remove("tls-clients").expect("what every unit gives to clients");
     assert!(!format!("{app:?}").contains("PRIVATE KEY"));
     for unit in etcd.units() {
         assert!(!format!("{:?}", etcd.peer_bag(&unit)).contains("PRIVATE KEY"), "{unit}");
