@@ -55,7 +55,10 @@ async fn hosts_run_a_unit_of_the_charm() {
     let client = |command: &str| {
         lab.run_on(HOST, &format!("{QUORATECTL} --endpoints {endpoints} {command}"))
     };
-    client("put key kept");
+    assert_eq!(
+        lab.run_on(HOST, "JUJU_UNIT_NAME=etcd/0 /usr/local/bin/quoratectl put key kept"),
+        "OK\n"
+    );
     let backup = action(&lab, "create-backup", "backup-id");
     client("del key");
     until(&lab, "grep DeleteRange /var/log/quorate-etcd-0/audit.log").await;
@@ -110,7 +113,7 @@ fn deploy(lab: &Lab) {
          ssh {HOST} 'cat >/opt/charm/dispatch; chmod 755 /opt/charm/dispatch' <<'END'\n{DISPATCH}END\n\
          ssh {HOST} 'cat >/usr/bin/juju-exec; chmod 755 /usr/bin/juju-exec' <<'END'\n{JUJU_EXEC}END\n\
          ssh {HOST} systemd-run --unit quorate-model {MODEL} up --charm /opt/charm -n 1 --update-status-hook-interval 3600 \
-         --config={{tls=true,auth=true,audit-log=true,backup-directory=/srv/backups,extra-args=--bcrypt-cost=4}}",
+         --config={{auth=true,audit-log=true,backup-directory=/srv/backups,extra-args=--bcrypt-cost=4}}",
         env::var(CHARM).unwrap()
     ));
 }
