@@ -32,6 +32,10 @@ pub struct AuthSettings {
     pub root_password: Option<RootPassword>,
     /// `--backup-cert-cn`; never empty.
     pub backup_common_name: Option<String>,
+    /// `--join-password-file`, which may not exist yet.
+    pub join_password_file: Option<PathBuf>,
+    /// `--join-without-proof`.
+    pub admits_without_proof: bool,
 }
 
 /// Leaves space for line ends and for UTF-16.
@@ -92,13 +96,18 @@ impl RootPassword {
 
     /// The password that the file holds now, or the reason why it holds none. Blocks.
     pub(crate) fn reread(self) -> Result<Self, RootPasswordError> {
-        let Some(path) = &self.file else { return Ok(self) };
-        let text = super::read_text(path, PASSWORD_FILE_BYTES_MAX).map(Zeroizing::new);
+        let Some(path) = self.file.clone() else { return Ok(self) };
+        Self::read(path)
+    }
+
+    /// The password in the file at `path`, or the reason why it holds none. Blocks.
+    pub(crate) fn read(path: PathBuf) -> Result<Self, RootPasswordError> {
+        let text = super::read_text(&path, PASSWORD_FILE_BYTES_MAX).map(Zeroizing::new);
         let text =
             text.map_err(|error| RootPasswordError::Unreadable { path: path.clone(), error })?;
         match super::environment::text(&text) {
-            "" => Err(RootPasswordError::EmptyFile(path.clone())),
-            text => Self::new(text.to_owned(), self.file),
+            "" => Err(RootPasswordError::EmptyFile(path)),
+            text => Self::new(text.to_owned(), Some(path)),
         }
     }
 
@@ -152,7 +161,14 @@ pub(super) fn auth(get: &FlagReader<'_>) -> Result<AuthSettings, ConfigError> {
     let bcrypt_cost =
         u32::try_from(get.count("bcrypt-cost")?).expect("substitutes.rs limits the bcrypt cost");
     let backup_common_name = Some(get.text("backup-cert-cn")?).filter(|name| !name.is_empty());
-    Ok(AuthSettings { tokens, bcrypt_cost, root_password: None, backup_common_name })
+    Ok(AuthSettings {
+        tokens,
+        bcrypt_cost,
+        root_password: None,
+        backup_common_name,
+        join_password_file: get.path("join-password-file")?,
+        admits_without_proof: get.bool("join-without-proof")?,
+    })
 }
 
 fn tokens(text: &str, ttl: Duration, warn: &dyn Fn(&str)) -> Result<TokenSettings, AuthTokenError> {

@@ -8,8 +8,10 @@ use std::pin::pin;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use client::v2_root::V2_ROOT_NEEDED;
 use http::{Request, Response};
 use hyper::body::Incoming;
+use tonic::Code;
 
 use crate::member::admit::admission;
 use crate::member::admit::fairness::Turn;
@@ -23,10 +25,12 @@ use crate::routes::counted_stream::CountedStream;
 use crate::routes::leader_loss::LeaderLoss;
 use crate::routes::{older_clients, shedding, unary_call, v2};
 use crate::services::reply::Reply;
+use crate::services::v2::auth::BasicLogin;
+use crate::services::v2::{may_change_members, needs_v2_root};
 use crate::services::{
     auth, cluster, diagnostics, election, health, kv, lease, limits, lock, maintenance, watch,
 };
-use transport::rpc::caller::{Caller, Connection};
+use transport::rpc::caller::{Caller, Connection, Entry};
 use transport::rpc::frame::Frame;
 use transport::rpc::method::{Kind, Method};
 use transport::rpc::request_body::RequestBody;
@@ -166,7 +170,26 @@ async fn admit(
 ) -> Result<Access, Failure> {
     context.received(raw);
     let access = member.admit(&V3Call { method, caller, message: raw }, context).await?;
+    if needs_v2_root(member, method) {
+        Box::pin(admit_v2_root(member, caller, context)).await?;
+    }
     Ok(context.audited(access))
+}
+
+async fn admit_v2_root(
+    member: &Member,
+    caller: &Caller<'_>,
+    context: &mut RequestContext<'_>,
+) -> Result<(), Failure> {
+    let login = match v2::login::of(caller.connection, caller.headers) {
+        // A gateway connection may carry requests of many users.
+        BasicLogin::Certificate(_) if caller.entry == Entry::Gateway => BasicLogin::Nobody,
+        login => login,
+    };
+    if may_change_members(member, context, &Credentials::of(caller), &login).await {
+        return Ok(());
+    }
+    Err(Failure::new(Code::PermissionDenied, V2_ROOT_NEEDED))
 }
 
 /// Handles the message of a unary call, from gRPC or from the JSON gateway.

@@ -71,8 +71,11 @@ async fn lost_root_password_is_reset_for_v2_and_v3() {
     let send = async |method, path, body: Value| {
         member.http_with(method, path, &[], &body.to_string()).await.0
     };
+    let guest =
+        json!({ "role": "guest", "permissions": { "kv": { "read": ["/*"], "write": [] } } });
     for (method, path, body) in [
         (Method::PUT, "/v2/auth/users/root", json!({ "user": "root", "password": "lost" })),
+        (Method::PUT, "/v2/auth/roles/guest", guest),
         (Method::PUT, "/v2/auth/enable", json!({})),
         (Method::POST, "/v3/auth/user/add", json!({ "name": "root", "password": "lost" })),
         (
@@ -81,10 +84,12 @@ async fn lost_root_password_is_reset_for_v2_and_v3() {
             json!({ "name": "a", "options": { "no_password": true } }),
         ),
         (Method::POST, "/v3/auth/user/grant", json!({ "user": "root", "role": "root" })),
-        (Method::POST, "/v3/auth/enable", json!({})),
     ] {
         assert!(send(method, path, body).await < 300, "{path}");
     }
+    let v2_root = format!("Basic {}", BASE64_STANDARD.encode("root:lost"));
+    let headers = [("authorization", v2_root.as_str())];
+    assert_eq!(member.http_with(Method::POST, "/v3/auth/enable", &headers, "{}").await.0, 200);
     let logs_in = async |v2: bool, password: &str| {
         if !v2 {
             let login = json!({ "name": "root", "password": password });

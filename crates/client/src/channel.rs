@@ -93,6 +93,11 @@ impl Channel {
         self.metadata.borrow_mut().insert(name, value);
     }
 
+    /// Stops sending the metadata of this name.
+    pub fn remove_metadata(&self, name: &'static str) {
+        self.metadata.borrow_mut().remove(name);
+    }
+
     /// Connects if not connected.
     ///
     /// # Errors

@@ -91,6 +91,11 @@ impl Client {
         self.channels.iter().for_each(|channel| channel.add_metadata(name, value.clone()));
     }
 
+    /// Stops sending the metadata of this name, on all endpoints.
+    pub fn remove_metadata(&self, name: &'static str) {
+        self.channels.iter().for_each(|channel| channel.remove_metadata(name));
+    }
+
     /// Authenticates and sends the token with every later call. An expired token is renewed automatically.
     ///
     /// # Errors

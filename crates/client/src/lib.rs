@@ -42,6 +42,7 @@ mod stream;
 pub mod top;
 pub mod usage;
 pub mod v2;
+pub mod v2_root;
 pub mod watch;
 
 pub use cause::{Cause, CauseKind, REFUSED};

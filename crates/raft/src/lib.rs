@@ -61,6 +61,7 @@ pub use model::durations::{DurationCounts, DurationHistogram};
 pub use model::fail_point::fail_point;
 pub use model::hooks::{CallFuture, Hooks, SeedSource};
 pub use model::ids::{cluster_id, initial_member_id};
+pub use model::join_guard::JoinGuard;
 pub use model::member_info::MemberInfo;
 pub use model::milestone::Milestone;
 pub use model::observers::{Observer, Observers};

@@ -78,7 +78,7 @@ pub struct Global {
     /// Password of --user; if set, all of --user is the name, including any colon
     #[arg(long, global = true, hide = true, value_name = "PASSWORD")]
     pub password: Option<String>,
-    /// v2 user for backups, migrations, usage and top while v2 authentication is on; --user by default
+    /// v2 user for backups, migrations, member changes, usage and top while v2 authentication is on; --user by default
     #[arg(long, global = true, hide = true, default_value = "", value_name = "NAME[:PASSWORD]")]
     pub v2_user: String,
     /// JWT to authenticate with instead of a user and password

@@ -13,6 +13,7 @@ use api::v2_backup::V2Query;
 use base64::prelude::{BASE64_STANDARD, Engine};
 use bytes::Bytes;
 use client::limits::{LimitListRequest, LimitListResponse, LimitStatus};
+use client::v2_root::V2_ROOT_NEEDED;
 use client::{Answer, CallError, Client, Method, Request, Stream};
 use http::HeaderValue;
 
@@ -98,7 +99,17 @@ impl Session {
         if bytes > max {
             return Err(too_large(&format!("{bytes} vs. {max}")));
         }
-        self.client.ask(request, within).await
+        let outcome = self.client.ask(request, within).await;
+        let needs_v2_root =
+            matches!(&outcome, Err(CallError::Status { message, .. }) if message == V2_ROOT_NEEDED);
+        if !needs_v2_root || self.v2_login.is_none() {
+            return outcome;
+        }
+        // Only for this call: once v3 authentication is on, the header counts as an invalid token.
+        self.use_v2_login();
+        let outcome = self.client.ask(request, within).await;
+        self.client.remove_metadata("authorization");
+        outcome
     }
 
     /// Reads all limits, each page within the command timeout.

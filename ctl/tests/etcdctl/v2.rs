@@ -141,6 +141,8 @@ const USERS: &[&str] = &[
     "role remove nope",
     "user list",
     "role list",
+    "role add guest",
+    "role grant guest --path '/*' --rw",
     "auth enable x",
     "auth enable",
     "auth enable",

@@ -263,6 +263,8 @@ impl Cluster {
             "watch-progress-notify-interval=500ms".to_owned(),
             "value-cache-bytes=1048576".to_owned(),
             "bcrypt-cost=4".to_owned(),
+            // Clients enable authentication at any time, and the servers have no password.
+            "join-without-proof".to_owned(),
         ];
         if let Some(bytes) = self.quotas.get(&id) {
             flags

@@ -155,7 +155,7 @@ impl Deployment {
     /// Enables authentication, logs in, and attaches a key to lease 7.
     pub async fn restore_fixture(&mut self) {
         // Enabling and granting are rejected where they are already in effect.
-        self.setup(Caller::Anonymous, "POST /v3/auth/enable", json!({})).await;
+        self.setup(Caller::Basic("root"), "POST /v3/auth/enable", json!({})).await;
         for name in USERS {
             let login = json!({ "name": name, "password": "v3" });
             let response = self.must(Caller::Anonymous, "POST /v3/auth/authenticate", login).await;

@@ -25,7 +25,8 @@ pub enum Rule {
     AdminSocket,
 }
 
-/// gRPC methods. Each row also covers the method's paths in the JSON gateway.
+/// gRPC methods. Each row also covers the method's paths in the JSON gateway. The agent's tests cover the calls that need
+/// v2 root while only v2 authentication is on.
 pub const CALLS: &[(&str, Rule, Message)] = &[
     ("KV/Range", Owner, Range),
     ("KV/RangeStream", Owner, Range),

@@ -3,6 +3,7 @@
 mod disks;
 mod exits;
 mod initial_start;
+pub mod join_proof;
 mod linked_disks;
 mod readiness;
 mod spellings;
@@ -16,6 +17,7 @@ pub fn add(suite: &mut Suite) {
     readiness::add(suite);
     spellings::add(suite);
     exits::add(suite);
+    join_proof::add(suite);
     linked_disks::add(suite);
     waiting::add(suite);
 }

@@ -161,6 +161,8 @@ async fn a_proxy_certificate_authenticates_no_v2_client(server: Server) {
         page.status.is_success().then_some(())
     })
     .await;
+    let guest = r#"{"role":"guest","permissions":{"kv":{"read":["/*"],"write":["/*"]}}}"#;
+    succeeds(request(&member, Method::PUT, "/v2/auth/roles/guest", guest)).await;
     succeeds(request(&member, Method::PUT, "/v2/auth/enable", "")).await;
     for proxy in &site.proxies {
         let users = WebRequest::get(proxy, "/v2/auth/users");

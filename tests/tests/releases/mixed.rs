@@ -9,6 +9,9 @@ use quorate_tests::{
 };
 
 use super::{output, quoratectl, restore_into};
+use crate::bootstrap::join_proof::{
+    self, NO_PASSWORD, PASSWORD_VARIABLE, READY, logs, seeded, start_with_password,
+};
 use crate::faults::load::{Load, check_consistency, hashes_agree};
 use crate::faults::membership::{id_of, join, put};
 use crate::operations::contents::{Contents, fill};
@@ -41,6 +44,7 @@ pub fn add(suite: &mut Suite) {
         "limit_and_first_v2_key_are_set_beside_the_newest_release",
     ];
     in_both_directions(suite, names, no_release.clone(), limit_and_first_v2_key);
+    suite.on_ours("both_releases_join_a_mixed_cluster_with_a_password", no_release.clone(), joins);
 
     let skip =
         no_release.or_else(|| etcdctl().is_none().then(|| "no etcdctl installed".to_owned()));
@@ -83,6 +87,29 @@ fn version_of(server: &Server) -> String {
     let text = output(Command::new(&server.path).arg("--version"));
     let version = text.lines().find_map(|line| line.strip_prefix("quorate Version: ")).unwrap();
     version.chars().take_while(|it| it.is_ascii_digit() || *it == '.').collect()
+}
+
+/// The newest release proves no password, so it joins only through a member of its own release.
+async fn joins(ours: Server) {
+    let release = newest_release(&ours);
+    let mut cluster = Cluster::prepare(&release, join_proof::shape(1));
+    start_with_password(&mut cluster).await;
+    let mut upgraded = seeded(&mut cluster, "m2");
+    upgraded.run_as(&ours);
+    upgraded.set_env(PASSWORD_VARIABLE, "first");
+    upgraded.start();
+    logs(&upgraded, READY).await;
+
+    let seeds = cluster.directory().join("seeds");
+    std::fs::write(&seeds, upgraded.peer_url()).unwrap();
+    let third = cluster.joining_member("m3");
+    let both = format!("{}\n{}", upgraded.peer_url(), cluster.members[0].peer_url());
+    let old = &mut cluster.members[third];
+    old.flags_mut().extra.push(format!("--join-seeds-file={}", seeds.display()));
+    old.start();
+    logs(old, NO_PASSWORD).await;
+    std::fs::write(&seeds, both).unwrap();
+    logs(old, READY).await;
 }
 
 async fn there_and_back(first: Server, second: Server) {

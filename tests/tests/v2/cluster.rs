@@ -1,7 +1,7 @@
 //! v2 keys in a cluster of three, and across restarts.
 
 use http::StatusCode;
-use quorate_tests::{Cluster, ClusterConfig, Server, Suite, cases, eventually};
+use quorate_tests::{Cluster, ClusterConfig, Member, Server, Suite, cases, eventually};
 
 use crate::v2::ask::{answer, ask, index};
 
@@ -13,7 +13,8 @@ pub fn add(suite: &mut Suite) {
         suite.on_ours(None),
         every_member_accepts_writes,
         no_write_is_lost_when_the_leader_dies,
-        restart_keeps_keys_ttls_and_index
+        restart_keeps_keys_ttls_and_index,
+        local_read_needs_a_leader_since_the_start
     );
 }
 
@@ -93,4 +94,28 @@ async fn restart_keeps_keys_ttls_and_index(server: Server) {
     // A watch can still return events from before the restart.
     let event = answer(&address, "GET /d?wait=true&recursive=true&waitIndex=3").await;
     assert!(event.body.contains(r#""key":"/d/t""#), "{}", event.body);
+}
+
+/// A member that was down may have been removed, and nothing would ever refresh its data.
+async fn local_read_needs_a_leader_since_the_start(server: Server) {
+    let mut cluster = Cluster::start(&server, ClusterConfig::of(2)).await;
+    answer(&cluster.members[0].client_address(), "PUT /k value=old").await;
+    let read = async |member: &Member, query: &str| {
+        let (address, line) = (member.client_address(), format!("GET /k{query}"));
+        eventually("a response", async || ask(&address, &line).await.ok()).await
+    };
+    for member in &cluster.members {
+        assert_eq!(read(member, "?quorum=true").await.status, StatusCode::OK);
+    }
+    // The saved votes name the leader, on the leader too.
+    for restarted in [0, 1] {
+        cluster.members.iter_mut().filter(|member| member.pid().is_some()).for_each(Member::kill);
+        cluster.members[restarted].start();
+        let page = read(&cluster.members[restarted], "").await;
+        assert!(page.status.is_server_error() && page.body.contains("no leader"), "{page:?}");
+    }
+    cluster.members[0].start();
+    cluster.all_ready().await;
+    cluster.members[1].kill();
+    assert_eq!(read(&cluster.members[0], "").await.status, StatusCode::OK);
 }

@@ -48,6 +48,7 @@ const ROWS: &str = r#"
 - DELETE /auth/roles/none
 - DELETE /auth/roles/x
 - POST /auth/users
+- PUT /auth/roles/guest {"role":"guest","permissions":{"kv":{"read":["/*"],"write":["/*"]}}}
 - PUT /auth/enable
 - GET /auth/enable
 - GET /auth/users

@@ -45,11 +45,17 @@ pub(super) const FLAGS: &[Flag] = &[
         "Desired number of members; 0 uses the size of the StatefulSet or discovery token, if any."),
     Flag::new("enable-compression", Kind::Bool, "true", Ignored("data is always compressed"),
         "Compress the raft log and the database."),
+    Flag::new("join-password-file", Kind::Text, "", Works,
+        "File with root's password, or with a secret that all members share, for joining a cluster whose clients \
+         need credentials. Reread at every use. It sets no password and does not enable authentication."),
     Flag::new("join-seeds", Kind::Urls, "", Works,
         "Peer URLs to send join requests to. With --initial-cluster-state existing, a member with an empty \
          data directory joins automatically."),
     Flag::new("join-seeds-file", Kind::Text, "", Works,
         "File with additional join seeds, one per line. Reread before every attempt."),
+    Flag::new("join-without-proof", Kind::Bool, "false", Works,
+        "Accept join requests without a password, a peer certificate or member add, even if clients need \
+         credentials. Anyone who reaches the peer port can then read every key."),
     Flag::new("kubernetes-service-account-dir", Kind::Text,
         "/var/run/secrets/kubernetes.io/serviceaccount", Works,
         "Directory with the pod's service account token, CA certificate and namespace."),

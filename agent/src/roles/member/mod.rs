@@ -3,6 +3,7 @@
 mod check;
 mod importing;
 pub mod initial_snapshot;
+mod join_guard;
 pub mod joining;
 mod listeners;
 mod peer_trust;

@@ -1,10 +1,12 @@
 //! Converts the configuration into each component's settings.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use host::memory::Buffer;
 use raft::PeerListener;
 
+use super::join_guard::PasswordGuard;
 use super::seeds;
 use crate::config::limits::{Limits, lease_ttl_min_s};
 use crate::config::{ClusterState, Config, Quota, Url};
@@ -131,6 +133,7 @@ pub fn raft(
             timers: timers(config),
             platform: tokio::sync::watch::channel(platform).1,
             removed_names: config.join.as_ref().and_then(seeds::removed_names),
+            join_guard: Some(Arc::new(PasswordGuard::new(config))),
             is_paused: config.boot.is_paused,
             waits: raft::OperatorWaits::default(),
         },

@@ -7,11 +7,13 @@
 //! | off | on | v3 root | v3 root |
 //! | on | on | v2 users and roles | v3 root |
 //!
-//! A member holds the keys of both APIs, so no v2 user may add one while v3 authentication is on.
+//! A member holds the keys of both APIs, so no v2 user may add one while v3 authentication is on. The last column applies
+//! to both APIs.
 
 use std::borrow::Cow;
 
 use store::v2::{Error, ErrorCode, Index, Path};
+use transport::rpc::method::Method;
 
 use super::auth::{self, BasicLogin, GUEST, ROOT, Role, User};
 use crate::member::identify::auth::{Access, Credentials, identify};
@@ -245,6 +247,20 @@ pub async fn may_change_members(
     } else {
         Principal::admit(member, context, credentials, login, Permission::Root).await.is_ok()
     }
+}
+
+/// Whether a v3 call needs the v2 root role, because only v2 authentication is on and the call changes the members. So does
+/// enabling v3 authentication, after which a v3 root of the caller's choice could change them.
+pub fn needs_v2_root(member: &Member, method: Method) -> bool {
+    let is_guarded = matches!(
+        method,
+        Method::MemberAdd
+            | Method::MemberRemove
+            | Method::MemberUpdate
+            | Method::MemberPromote
+            | Method::AuthEnable
+    );
+    is_guarded && !member.store.auth_is_enabled() && auth::is_enabled(member)
 }
 
 async fn v3_root(

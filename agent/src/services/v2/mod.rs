@@ -12,6 +12,7 @@ mod write;
 
 pub use access::{
     Permission, Principal, ReadScope, RequestedKeys, before_hidden_name, may_change_members,
+    needs_v2_root,
 };
 pub use first_index::reported_index;
 pub use read::{Read, get};

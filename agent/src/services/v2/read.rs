@@ -32,12 +32,16 @@ pub struct Read {
 /// Answers a read.
 ///
 /// # Errors
-/// `KeyNotFound`, `NotADirectory`; `RaftInternal` with those of a linearizable read, and when the member is
-/// corrupt.
+/// `KeyNotFound`, `NotADirectory`; `RaftInternal` with those of a linearizable read, when the member is
+/// corrupt, and until it has seen a leader.
 pub async fn get(member: &Arc<Member>, caller: CallerId, read: Read) -> Result<Answer, Error> {
     if read.quorum {
         admission::admit_read(member, false)?;
         member.read_index().await?;
+    } else if !member.node.has_seen_leader() {
+        // The member may have been removed while it was down. v2 reads are local by default, so a client would get old
+        // values for ever.
+        return Err(api::Error::NoLeader.into());
     }
     admission::check_not_corrupt(member).await?;
     let outcome = list(member, caller, read).await;

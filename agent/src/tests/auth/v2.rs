@@ -3,9 +3,11 @@
 use api::etcdserverpb::{AuthEnableRequest, AuthEnableResponse};
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
+use client::v2_root::V2_ROOT_NEEDED;
 use http::{HeaderMap, Method};
 use store::v2::{ErrorCode, New, Path, Write};
 use transport::rpc::caller::{Caller, Connection, Entry};
+use transport::rpc::method::Method as Call;
 
 use super::flood;
 use super::world::AuthFixture;
@@ -45,13 +47,21 @@ pub(super) async fn enable_v2(world: &AuthFixture, authorization: &str) {
     assert_eq!(status(world, authorization, "PUT /auth/enable", "").await, 200);
 }
 
+/// Enables v2 authentication with etcd's default for guests.
+async fn enable_v2_with_guests(world: &AuthFixture) {
+    let guest = r#"{"role":"guest","permissions":{"kv":{"read":["/*"],"write":["/*"]}}}"#;
+    assert_eq!(status(world, ANONYMOUS, "PUT /auth/roles/guest", guest).await, 201);
+    enable_v2(world, ANONYMOUS).await;
+}
+
 /// Returns the token of v3's root.
 async fn enable_v3(world: &AuthFixture) -> String {
     let anyone = world.nobody();
     anyone.add_user("root", "v3").await;
     anyone.grant_role("root", "root").await;
-    let enable = transport::rpc::method::Method::AuthEnable;
-    let _: AuthEnableResponse = anyone.call(enable, &AuthEnableRequest {}).await.expect("enabled");
+    let owner = world.with_certificate("root", Entry::Grpc);
+    let _: AuthEnableResponse =
+        owner.call(Call::AuthEnable, &AuthEnableRequest {}).await.expect("enabled");
     world.login("root", "v3").await.expect("the right password")
 }
 
@@ -85,7 +95,7 @@ async fn enabling_v2_authentication_does_not_open_keys_that_v3_authentication_pr
         let world = AuthFixture::start(&[]).await;
         let owner = basic("root:v2");
         if was_enabled_before {
-            enable_v2(&world, ANONYMOUS).await;
+            enable_v2_with_guests(&world).await;
             assert_eq!(status(&world, &owner, "DELETE /auth/enable", "").await, 200);
             assert_eq!(status(&world, ANONYMOUS, "DELETE /auth/users/root", "").await, 200);
         }
@@ -107,7 +117,7 @@ async fn a_v2_watch_ends_when_its_permission_is_revoked() {
     let world = AuthFixture::start(&[]).await;
     let owner = basic("root:v2");
     let (_, mut events) = watch(&world.test, "/a?wait=true&stream=true").await;
-    enable_v2(&world, ANONYMOUS).await;
+    enable_v2_with_guests(&world).await;
     enable_v3(&world).await;
     assert_eq!(status(&world, ANONYMOUS, "PUT /keys/a?value=public", "").await, 201);
     assert!(line(&mut events).await.expect("guests may still read").contains("public"));
@@ -121,7 +131,7 @@ async fn a_v2_watch_ends_when_its_permission_is_revoked() {
 async fn queued_v2_write_is_refused_after_its_permission_is_revoked() {
     let world = AuthFixture::start(&[]).await;
     let owner = basic("root:v2");
-    enable_v2(&world, ANONYMOUS).await;
+    enable_v2_with_guests(&world).await;
     let write = async |number: usize| {
         let path = Path::root().child(&number.to_string());
         let keys =
@@ -156,7 +166,7 @@ async fn queued_v2_write_is_refused_after_its_permission_is_revoked() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_upgrade_does_not_open_keys_to_guests() {
     let world = AuthFixture::start(&[]).await;
-    enable_v2(&world, ANONYMOUS).await;
+    enable_v2_with_guests(&world).await;
     // The switch as old data has it.
     let switch = Path::root().child("_\u{1}auth").child("enabled");
     let old = Write::Set(switch, New { value: "true".into(), ..New::default() });
@@ -249,5 +259,46 @@ async fn certificate_without_a_v2_user_has_the_rights_of_a_guest() {
     assert_eq!(status(&world, &owner, "DELETE /auth/enable", "").await, 200);
     enable_v3(&world).await;
     assert!(!certificate_reads(&world, "worker", "/open").await, "v3 authentication has no guests");
+    world.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn v2_authentication_alone_closes_the_keys_and_the_membership() {
+    let world = AuthFixture::start(&[]).await;
+    let owner = basic("root:v2");
+    enable_v2(&world, ANONYMOUS).await;
+    assert_eq!(status(&world, ANONYMOUS, "GET /keys/", "").await, 401);
+    let ann = r#"{"user":"ann","password":"x"}"#;
+    assert_eq!(status(&world, &owner, "PUT /auth/users/ann", ann).await, 201);
+    let with_login = |login: &str, entry| {
+        let mut client = world.nobody();
+        client.headers.insert("authorization", basic(login).parse().expect("a header value"));
+        client.entry = entry;
+        client
+    };
+    let callers = [
+        (world.nobody(), false),
+        (with_login("root:wrong", Entry::Grpc), false),
+        (with_login("ann:x", Entry::Grpc), false),
+        (world.with_certificate("ann", Entry::Grpc), false),
+        (world.with_certificate("root", Entry::Gateway), false),
+        (with_login("root:v2", Entry::Grpc), true),
+        (with_login("root:v2", Entry::Gateway), true),
+        (world.with_certificate("root", Entry::Grpc), true),
+    ];
+    let calls = [
+        Call::MemberAdd,
+        Call::MemberRemove,
+        Call::MemberUpdate,
+        Call::MemberPromote,
+        Call::AuthEnable,
+    ];
+    for (number, (caller, is_admitted)) in callers.into_iter().enumerate() {
+        for call in calls {
+            // The empty request fails in any case.
+            let text = caller.refused(call, &()).await;
+            assert_eq!(text != V2_ROOT_NEEDED, is_admitted, "{call:?} of caller {number}: {text}");
+        }
+    }
     world.stop().await;
 }

@@ -98,6 +98,7 @@ impl Config {
     pub(crate) fn dialer(&self) -> Dialer {
         Dialer::new(self.peer_tls.clone(), self.peer_local_address)
             .with_platform(self.controller_config.platform.clone())
+            .with_join_guard(self.controller_config.join_guard.clone())
     }
 
     /// openraft's configuration.

@@ -195,6 +195,7 @@ pub(crate) async fn observe(shared: Arc<Shared>, leadership: watch::Sender<Leade
             let next_look_in = if alone { FOREVER } else { 3 * shared.election_timeout / 2 };
             shared.leading.lock().note(Instant::now(), is_self, next_look_in);
             if is_self {
+                shared.local.note_leader();
                 shared.local.machine.members_to_tend.notify_one();
             }
             let while_silent = shared.election_timeout / CHECKS_WHILE_SILENT;

@@ -45,6 +45,12 @@ pub(crate) struct MemberView {
     pub(crate) is_to_vote: bool,
 }
 
+impl MemberView {
+    fn has_started(&self) -> bool {
+        self.incarnation.is_some() || !self.name.is_empty()
+    }
+}
+
 /// The leader's view of the cluster: the input to decisions on join requests and removals.
 pub(crate) struct ClusterView {
     pub(crate) members: Vec<MemberView>,
@@ -116,6 +122,21 @@ pub(crate) enum AdmissionDecision {
     Refuse(String),
     /// The requester runs on a copy of a joining member's directory.
     IncarnationTaken,
+}
+
+/// Whether the cluster expects this requester, which then needs no proof: `member add` has listed its peer URLs for a
+/// member that has not started, or it repeats a request that was admitted.
+pub(crate) fn is_expected(join_request: &JoinRequest, now: &ClusterView) -> bool {
+    let own = Some(join_request.incarnation.0);
+    let is_listed = now.members.iter().any(|member| member.incarnation == own);
+    if is_listed || now.operation.as_ref().is_some_and(|open| open.incarnation == own) {
+        return true;
+    }
+    // With another member's name or URL, the request could replace that member.
+    let matching: Vec<&MemberView> =
+        now.members.iter().filter(|member| is_meant(join_request, member)).collect();
+    let [added] = matching[..] else { return false };
+    !added.has_started() && join_request.peer_urls.iter().all(|url| added.peer_urls.contains(url))
 }
 
 /// Returns the decision on a join request, or the member that must be probed first.
@@ -289,9 +310,8 @@ fn adopt_or_replace(
     probed: &ProbeResults,
 ) -> Result<AdmissionDecision, ProbeNeeded> {
     let id = member.id;
-    let has_started = member.incarnation.is_some() || !member.name.is_empty();
     // A voter may already have voted from a data directory that this leader has never seen.
-    if !has_started && !member.votes && member.liveness != Liveness::Alive {
+    if !member.has_started() && !member.votes && member.liveness != Liveness::Alive {
         return Ok(AdmissionDecision::Adopt(id));
     }
     if reach(member, probed)? == Reachability::Reached {

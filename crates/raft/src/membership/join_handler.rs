@@ -8,10 +8,13 @@ use openraft::ChangeMembers;
 use store::MemberId;
 
 use super::Controller;
-use super::admission::{AdmissionDecision, ClusterView, Liveness, MemberView, ProbeNeeded, decide};
+use super::admission::{
+    AdmissionDecision, ClusterView, Liveness, MemberView, ProbeNeeded, decide, is_expected,
+};
 use super::drive::{new_operation, transfer_time};
 use super::step::Step;
-use crate::model::join_request::{JoinRequest, JoinResponse, known_members};
+use crate::model::join_guard::JoinGuard;
+use crate::model::join_request::{ForwardedJoinRequest, JoinRequest, JoinResponse, known_members};
 use crate::model::operation::{OpenOperation, OperationKind};
 use crate::model::types::{Peer, StoredMembership};
 
@@ -19,6 +22,31 @@ use crate::model::types::{Peer, StoredMembership};
 const JOIN_RETRY_MS: u64 = 500;
 
 impl Controller {
+    /// The guard, if this member demands a proof from callers that are not members.
+    pub(crate) fn demanding_guard(&self) -> Option<&dyn JoinGuard> {
+        let store = &self.shared.local.machine.store;
+        self.config.join_guard.as_deref().filter(|guard| guard.demands_proof(store))
+    }
+
+    /// Whether this member's settings and state reject the request. The leader checks again, because the forwarding
+    /// member may lag or have no data yet.
+    pub(crate) fn lacks_proof(&self, forwarded: &ForwardedJoinRequest) -> bool {
+        !forwarded.is_proven
+            && self.demanding_guard().is_some()
+            && !is_expected(&forwarded.request, &self.cluster_view())
+    }
+
+    /// As [`Self::handle_join_request`], for a request that may lack a proof.
+    pub(crate) async fn handle_forwarded_join(
+        &self,
+        forwarded: &ForwardedJoinRequest,
+    ) -> JoinResponse {
+        if self.lacks_proof(forwarded) {
+            return JoinResponse::Unproven;
+        }
+        self.handle_join_request(&forwarded.request).await
+    }
+
     /// Handles a join request. The caller holds the lock `changing`.
     pub(crate) async fn handle_join_request(&self, join_request: &JoinRequest) -> JoinResponse {
         if let Some(removed_names) = &self.config.removed_names

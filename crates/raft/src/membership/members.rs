@@ -109,7 +109,7 @@ impl Controller {
                 Method::Update => self.update(decode(payload)?).await,
                 Method::Promote => self.promote(decode(payload)?).await,
                 Method::JoinRequest => {
-                    Ok(self.handle_join_request(&parse(payload)?).await.to_bytes())
+                    Ok(self.handle_forwarded_join(&parse(payload)?).await.to_bytes())
                 }
                 Method::Retire => self.handle_removal_request(parse(payload)?).await,
             }

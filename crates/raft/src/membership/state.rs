@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use parking_lot::Mutex as SyncMutex;
 use tokio::sync::Mutex;
+use tokio::time::Instant;
 
 use super::{MoveHold, StabilityTimer};
 use crate::consensus::Shared;
@@ -22,4 +23,6 @@ pub(crate) struct Controller {
     pub(crate) is_self_managing: bool,
     /// Detects a stalled learner: the term, the joining member's ID and its progress.
     pub(crate) joining_progress: SyncMutex<StabilityTimer<[u64; 4]>>,
+    /// When a request without a valid proof was last logged.
+    pub(crate) refusal_logged: SyncMutex<Option<Instant>>,
 }

@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use tokio::sync::watch;
 
+use crate::model::join_guard::JoinGuard;
 use crate::model::timers::Timers;
 use crate::model::waits::OperatorWaits;
 
@@ -56,6 +57,8 @@ pub struct ControllerConfig {
     pub platform: watch::Receiver<Platform>,
     /// The names whose join requests are refused. They never cause a removal.
     pub removed_names: Option<Arc<dyn RemovedNames>>,
+    /// With `None`, this member demands no proof from joining members and has no password to prove.
+    pub join_guard: Option<Arc<dyn JoinGuard>>,
     /// If true, the controller starts no operation on its own but still serves operator requests.
     pub is_paused: bool,
     /// Where every part of the member reports a condition that needs an operator.
@@ -69,6 +72,7 @@ impl Default for ControllerConfig {
             timers: Timers::default(),
             platform,
             removed_names: None,
+            join_guard: None,
             is_paused: false,
             waits: OperatorWaits::default(),
         }

@@ -22,6 +22,9 @@ const INCARNATION_TAKEN: &str =
 pub(crate) const NAME_REMOVED: &str =
     "the leader's seeds file lists this member's name as removed; stop this process";
 
+/// On the wire, [`JoinResponse::Unproven`] is a rejection with this reason.
+const UNPROVEN: &str = "the leader demands a proof";
+
 /// The requester's own view of its request. Informational only: the leader decides from its own state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum JoinRequestKind {
@@ -74,6 +77,26 @@ impl JoinRequest {
     }
 }
 
+/// A join request as a member passes it on to the leader.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct ForwardedJoinRequest {
+    pub(crate) request: JoinRequest,
+    /// The requester has shown a peer certificate or a password to the forwarding member.
+    pub(crate) is_proven: bool,
+}
+
+/// Protocol 6 omits and ignores the flag. Such a member admits anyone, so its requests count as proven.
+impl Wire for ForwardedJoinRequest {
+    fn put(&self, buffer: &mut BytesMut) {
+        self.request.put(buffer);
+        self.is_proven.put(buffer);
+    }
+    fn parse(bytes: &mut Bytes) -> Result<Self, DecodeError> {
+        let request = JoinRequest::parse(bytes)?;
+        Ok(Self { request, is_proven: bytes.is_empty() || bool::parse(bytes)? })
+    }
+}
+
 /// The response to a join request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum JoinResponse {
@@ -89,6 +112,8 @@ pub(crate) enum JoinResponse {
     IncarnationTaken,
     /// The requester's name is one of the leader's [`crate::RemovedNames`].
     NameRemoved,
+    /// The request needs a proof and has none. Only the forwarding member receives this response.
+    Unproven,
 }
 
 /// A member as listed in the response to a join request.
@@ -160,6 +185,7 @@ impl Wire for JoinResponse {
             Self::IncarnationTaken => {
                 Self::Refuse { reason: INCARNATION_TAKEN.to_owned() }.put(buffer)
             }
+            Self::Unproven => Self::Refuse { reason: UNPROVEN.to_owned() }.put(buffer),
             Self::NameRemoved => Self::Refuse { reason: NAME_REMOVED.to_owned() }.put(buffer),
         }
     }
@@ -180,6 +206,7 @@ impl Wire for JoinResponse {
             2 => match String::parse(bytes)? {
                 reason if reason == INCARNATION_TAKEN => Self::IncarnationTaken,
                 reason if reason == NAME_REMOVED => Self::NameRemoved,
+                reason if reason == UNPROVEN => Self::Unproven,
                 reason => Self::Refuse { reason },
             },
             _ => return Err(DecodeError::Undefined("the join response")),
@@ -215,9 +242,19 @@ pub(crate) mod tests {
             JoinResponse::Standby { reason: "c".to_owned(), after_ms: 4 },
             JoinResponse::IncarnationTaken,
             JoinResponse::NameRemoved,
+            JoinResponse::Unproven,
         ] {
             assert_eq!(JoinResponse::parse(&mut answer.to_bytes()), Ok(answer));
         }
+    }
+
+    #[test]
+    fn forwarded_request_is_compatible_with_protocol_6() {
+        let unproven = ForwardedJoinRequest { request: join_request(), is_proven: false };
+        assert_eq!(JoinRequest::parse(&mut unproven.to_bytes()), Ok(join_request()));
+        assert_eq!(ForwardedJoinRequest::parse(&mut unproven.to_bytes()), Ok(unproven));
+        let old = ForwardedJoinRequest::parse(&mut join_request().to_bytes());
+        assert!(old.expect("valid").is_proven);
     }
 
     #[test]

@@ -8,6 +8,7 @@ pub(crate) mod durations;
 pub(crate) mod fail_point;
 pub(crate) mod hooks;
 pub(crate) mod ids;
+pub(crate) mod join_guard;
 pub(crate) mod join_request;
 pub(crate) mod lineage;
 pub(crate) mod marker;

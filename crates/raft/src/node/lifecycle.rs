@@ -81,6 +81,9 @@ impl Node {
             config.dialer(),
         );
         local.has_witness = config.boot().is_some_and(|boot| boot.witness.is_some());
+        // Release 0.6 pins no member when it is admitted.
+        local.was_admitted =
+            opened.data_dir.has_asked_to_join()? && !opened.data_dir.pins().is_empty();
         let local = Arc::new(local);
         local.restrict(Restriction::Conceded, local.history().concession.is_some());
         // Before raft can open a connection.
@@ -158,6 +161,7 @@ impl Node {
             config: config.controller_config.clone(),
             is_self_managing: config.join.is_some(),
             joining_progress: SyncMutex::default(),
+            refusal_logged: SyncMutex::default(),
         });
         let (read_index, reads) = ReadIndex::new();
         learn_members(&controller, &config).await?;

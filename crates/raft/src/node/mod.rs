@@ -5,6 +5,7 @@ mod call_back;
 mod discovery;
 mod incoming_snapshot;
 mod lifecycle;
+mod one_shot;
 mod server;
 mod service;
 #[cfg(test)]
@@ -223,6 +224,12 @@ impl Node {
     /// The newest term seen. Cheap enough to call for every response header.
     pub fn term(&self) -> u64 {
         self.leadership.borrow().term
+    }
+
+    /// Whether this member has led or heard from a leader since it started. Unlike [`Self::leadership`], the leader in a
+    /// saved vote does not count.
+    pub fn has_seen_leader(&self) -> bool {
+        self.shared.local.has_seen_leader()
     }
 
     /// Subscribes to changes of the leader or the term.

@@ -18,27 +18,26 @@ use transport::socket::Socket;
 
 use super::appends::{APPENDS_QUEUED_MAX, Append, answer_appends};
 use super::incoming_snapshot::IncomingSnapshot;
+use super::one_shot;
 use crate::consensus::Shared;
-use crate::membership::AddressAnnouncement;
 use crate::membership::Controller;
 use crate::model::codec::{DecodeError, Wire};
-use crate::model::join_request::{JoinRequest, JoinResponse};
 use crate::model::participation::Action;
 use crate::model::types::TypeConfig;
-use crate::node::discovery;
 use crate::peer::PeerListener;
 use crate::peer::connection::written;
 use crate::peer::frame::{self, Frame, Kind, PREFACE};
 use crate::peer::high_water::LogSummary;
 use crate::peer::listener::{Caller, ConnectionChecks, first_frame};
 use crate::peer::message as wire;
-use crate::peer::message::{EchoResponse, HandshakeRejection, Hello, Method};
+use crate::peer::message::{EchoResponse, HandshakeRejection, Hello};
 use crate::peer::opening::OpenedConnection;
+use crate::peer::proof::Proof;
 use crate::peer::recall::ProposalCounter;
 use crate::peer::socket::{ReadHalf, WriteHalf, split};
 use crate::peer::traffic::Traffic;
 use crate::peer::web;
-use crate::peer::{Rival, Stream};
+use crate::peer::{PeerTrust, Stream};
 
 /// Maximum connections that have not completed their handshake, including TLS.
 const OPENINGS_MAX: usize = 1024;
@@ -54,9 +53,6 @@ const REQUESTS_RESERVED: usize = 64;
 
 /// Replies waiting for the socket.
 const REPLIES_QUEUED_MAX: usize = 1024;
-
-/// The retry delay for a join request that reaches a member without a leader.
-const NO_LEADER_PAUSE_MS: u64 = 1_000;
 
 /// Pause after a failed accept, so that running out of file descriptors does not spin.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
@@ -102,13 +98,13 @@ async fn exchange(
     place: HandshakeSlot,
 ) -> io::Result<()> {
     let opening = async {
-        let mut stream = match connection_checks.enter(stream).await? {
-            Caller::Accepted(stream) => stream,
+        let (mut stream, trust) = match connection_checks.enter(stream).await? {
+            Caller::Accepted(stream, trust) => (stream, trust),
             Caller::Rejected(caller) => {
                 return Err(caller.refuse(Some(&*controller.shared.local)).await);
             }
         };
-        let opened = open(&controller.shared, &mut stream).await?;
+        let opened = open(&controller, &mut stream, trust).await?;
         io::Result::Ok((stream, opened))
     };
     let opened = tokio::time::timeout(HELLO_TIMEOUT, place.wait_for(opening)).await;
@@ -117,8 +113,10 @@ async fn exchange(
     let (mut stream, opened) = opened?;
     let (from, number) = match opened {
         ConnectionPurpose::Session(hello, number) => (hello.from, number),
-        ConnectionPurpose::OneShotRequest(frame) => {
-            return answer_discovery(&controller, &mut stream, frame).await;
+        ConnectionPurpose::OneShotRequest(frame, proof) => {
+            let response = one_shot::answer(&controller, frame, proof).await?;
+            return tokio::time::timeout(HELLO_TIMEOUT, frame::write(&mut stream, &response))
+                .await?;
         }
         ConnectionPurpose::Page(first) => {
             return answer_page(&controller.shared, &mut stream, &first).await;
@@ -158,7 +156,7 @@ enum ConnectionPurpose {
     /// A session with an identified member, and that member's number for the connection.
     Session(Hello, u64),
     /// A single request from a process that may have no identity.
-    OneShotRequest(Frame),
+    OneShotRequest(Frame, Proof),
     /// A call-back that this member requested, with its number. This member sends the requests on it.
     CalledBack(Hello, u64),
     /// An HTTP request, with the bytes already read.
@@ -166,7 +164,12 @@ enum ConnectionPurpose {
 }
 
 /// The hand-shake.
-async fn open(shared: &Shared, stream: &mut Stream) -> io::Result<ConnectionPurpose> {
+async fn open(
+    controller: &Controller,
+    stream: &mut Stream,
+    trust: PeerTrust,
+) -> io::Result<ConnectionPurpose> {
+    let shared = &controller.shared;
     let mut preface = [0; PREFACE.len()];
     stream.read_exact(&mut preface).await?;
     if web::is_request(&preface) {
@@ -176,52 +179,21 @@ async fn open(shared: &Shared, stream: &mut Stream) -> io::Result<ConnectionPurp
         return Err(io::Error::new(io::ErrorKind::InvalidData, "not the peer protocol"));
     }
     let frame = first_frame(stream).await?;
-    let payload = frame.payload;
     match frame.kind {
         Kind::Hello => {
-            let hello = accept_handshake(shared, stream, payload).await?;
+            let hello = accept_handshake(shared, stream, frame.payload, trust).await?;
             Ok(ConnectionPurpose::Session(hello, frame.number))
         }
         Kind::CalledBack => {
-            let hello = accept_handshake(shared, stream, payload).await?;
+            let hello = accept_handshake(shared, stream, frame.payload, trust).await?;
             Ok(ConnectionPurpose::CalledBack(hello, frame.number))
         }
         Kind::Discover | Kind::JoinRequest | Kind::Announce | Kind::Rival => {
-            Ok(ConnectionPurpose::OneShotRequest(Frame { payload, ..frame }))
+            let proof = one_shot::obtain_proof(controller, stream, &frame, trust).await?;
+            Ok(ConnectionPurpose::OneShotRequest(frame, proof))
         }
         _ => Err(io::Error::new(io::ErrorKind::InvalidData, "the first frame is not a handshake")),
     }
-}
-
-/// Responds to a single-request connection. A join request is forwarded to the leader and may take as long as a
-/// client request.
-async fn answer_discovery(
-    controller: &Controller,
-    stream: &mut Stream,
-    asked: Frame,
-) -> io::Result<()> {
-    let mut payload = asked.payload;
-    let answer = match asked.kind {
-        Kind::JoinRequest => {
-            let join_request = JoinRequest::parse(&mut payload).map_err(io::Error::other)?;
-            pass_on(controller, &join_request).await.to_bytes()
-        }
-        Kind::Announce => {
-            let announced = AddressAnnouncement::parse(&mut payload).map_err(io::Error::other)?;
-            controller.handle_announcement(&announced).await.to_bytes()
-        }
-        Kind::Rival => {
-            controller
-                .shared
-                .local
-                .hear_rival(Rival::parse(&mut payload).map_err(io::Error::other)?);
-            Bytes::new()
-        }
-        _ => discovery::answer(&controller.shared, payload),
-    };
-    let reply = Frame::new(Kind::Reply, asked.number, answer);
-    let written = tokio::time::timeout(HELLO_TIMEOUT, frame::write(stream, &reply)).await;
-    written.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))
 }
 
 /// Responds to an HTTP request.
@@ -234,29 +206,15 @@ async fn answer_page(shared: &Shared, stream: &mut Stream, first: &[u8]) -> io::
         .unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))
 }
 
-/// Forwards a join request to the leader.
-async fn pass_on(controller: &Controller, join_request: &JoinRequest) -> JoinResponse {
-    let answer = controller.request_change(Method::JoinRequest, join_request.to_bytes()).await;
-    match answer.map(|mut answer| JoinResponse::parse(&mut answer)) {
-        Ok(Ok(answer)) => answer,
-        Ok(Err(error)) => {
-            JoinResponse::Refuse { reason: format!("invalid response from the leader: {error}") }
-        }
-        Err(error) => JoinResponse::Wait {
-            reason: format!("the cluster has no reachable leader: {error}"),
-            after_ms: NO_LEADER_PAUSE_MS,
-        },
-    }
-}
-
 async fn accept_handshake(
     shared: &Shared,
     stream: &mut Stream,
     mut payload: Bytes,
+    trust: PeerTrust,
 ) -> io::Result<Hello> {
     let hello = Hello::parse(&mut payload).map_err(io::Error::other)?;
     shared.local.check(Action::Connect)?;
-    match shared.local.check_handshake(&hello, payload) {
+    match shared.local.check_handshake(&hello, payload, trust) {
         Ok(()) => {
             let answer = shared.local.hello(hello.from);
             frame::write(stream, &Frame::new(Kind::Welcome, 0, answer)).await?;

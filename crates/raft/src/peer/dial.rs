@@ -15,6 +15,7 @@ use super::resolver::Resolver;
 use super::socket;
 use super::socket::Stream;
 use crate::model::controller_config::Platform;
+use crate::model::join_guard::JoinGuard;
 use crate::model::url::PeerAddress;
 
 /// Maximum addresses whose last failure is remembered. Beyond that all are forgotten and logged again.
@@ -40,6 +41,8 @@ pub(crate) struct Dialer {
     resolver: OnceLock<Arc<Resolver>>,
     /// Supplies addresses that are newer than those of DNS.
     platform: Option<watch::Receiver<Platform>>,
+    /// Responds to a peer's challenge.
+    pub(super) join_guard: Option<Arc<dyn JoinGuard>>,
 }
 
 impl Dialer {
@@ -52,6 +55,11 @@ impl Dialer {
     /// has none, for 30 s.
     pub(crate) fn with_platform(self, platform: watch::Receiver<Platform>) -> Self {
         Self { platform: Some(platform), ..self }
+    }
+
+    /// Proves this process's passwords to the peers that demand it.
+    pub(crate) fn with_join_guard(self, join_guard: Option<Arc<dyn JoinGuard>>) -> Self {
+        Self { join_guard, ..self }
     }
 
     /// Enables cached DNS results. Only for an existing member: a process without a cluster could join an unrelated

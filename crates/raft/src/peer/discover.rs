@@ -15,6 +15,8 @@ use super::dial::Dialer;
 use super::frame::{self, Frame, Kind, PREFACE};
 use super::message::{HandshakeRejection, OtherCluster};
 use super::presence::{Presence, TAG};
+use super::proof::{self, ACCEPTS_CHALLENGE};
+use super::socket::Stream;
 use crate::model::codec::{DecodeError, Wire, wire_struct};
 use crate::model::lineage::Lineage;
 use crate::model::url::PeerAddress;
@@ -288,7 +290,7 @@ pub(crate) async fn ask(
     }
 }
 
-/// Whether an error of [`ask`] is the peer's refusal of this member's certificate, and not that of a local firewall.
+/// Whether an error of [`ask`] is the peer's refusal of this member's credentials, and not that of a local firewall.
 pub(crate) fn is_refusal(error: &io::Error) -> bool {
     error.kind() == io::ErrorKind::PermissionDenied && error.raw_os_error().is_none()
 }
@@ -321,6 +323,20 @@ async fn exchange(
 ) -> io::Result<Frame> {
     let mut stream = tokio::time::timeout(CONNECT_TIMEOUT, dialer.connect(address)).await??;
     stream.write_all(PREFACE).await?;
-    frame::write(&mut stream, &Frame::new(kind, 0, payload)).await?;
-    frame::read(&mut stream).await?.ok_or_else(|| io::ErrorKind::ConnectionReset.into())
+    let guard = if kind.needs_proof() { dialer.join_guard.as_deref() } else { None };
+    let number = if guard.is_some() { ACCEPTS_CHALLENGE } else { 0 };
+    let request = Frame::new(kind, number, payload);
+    frame::write(&mut stream, &request).await?;
+    let response = read_response(&mut stream).await?;
+    if let Some(guard) = guard
+        && response.kind == Kind::Challenge
+    {
+        proof::give(guard, &mut stream, &request, &response.payload).await?;
+        return read_response(&mut stream).await;
+    }
+    Ok(response)
+}
+
+async fn read_response(stream: &mut Stream) -> io::Result<Frame> {
+    frame::read(stream).await?.ok_or_else(|| io::ErrorKind::ConnectionReset.into())
 }

@@ -145,7 +145,7 @@ impl DiscoveryServer {
 
     async fn answer(&self, connection_checks: &ConnectionChecks, stream: Socket) -> io::Result<()> {
         let mut stream = match connection_checks.enter(stream).await? {
-            Caller::Accepted(stream) => stream,
+            Caller::Accepted(stream, _) => stream,
             Caller::Rejected(caller) => return Err(caller.refuse(None).await),
         };
         let mut preface = [0; PREFACE.len()];

@@ -57,6 +57,8 @@ pub(crate) enum Kind {
     CallBack = 26,
     Recall = 27,
     Propose = 28,
+    Challenge = 29,
+    Proof = 30,
     Reply = 100,
     Failure = 101,
 }
@@ -65,6 +67,11 @@ impl Kind {
     /// Whether a frame of this kind forwards a command to the leader.
     pub(crate) fn is_proposal(self) -> bool {
         self == Self::Propose
+    }
+
+    /// Whether a request of this kind comes from outside the cluster and can change it.
+    pub(crate) fn needs_proof(self) -> bool {
+        matches!(self, Self::JoinRequest | Self::Rival)
     }
 
     /// What a member must be allowed to do in order to send or answer a frame of this kind.
@@ -102,6 +109,8 @@ impl Kind {
             Kind::CallBack,
             Kind::Recall,
             Kind::Propose,
+            Kind::Challenge,
+            Kind::Proof,
             Kind::Reply,
             Kind::Failure,
         ];

@@ -56,6 +56,13 @@ pub(crate) struct LogSummary {
 
 wire_struct!(LogSummary { marks, report });
 
+impl LogSummary {
+    /// Whether a mark names this data directory.
+    pub(super) fn names(&self, incarnation: Incarnation) -> bool {
+        self.marks.iter().any(|mark| mark.incarnation == incarnation)
+    }
+}
+
 /// The highest marks that this member has heard of.
 #[derive(Default)]
 pub(crate) struct HighWaterMarks {

@@ -10,6 +10,7 @@ use tls::{AcceptPolicy, Screened};
 use transport::socket::{Listening, Socket};
 
 use super::frame::{self, Frame};
+use super::handshake::PeerTrust;
 use super::origin;
 use super::rejected_caller::RejectedCaller;
 use super::socket::Stream;
@@ -49,7 +50,7 @@ pub type ReverseLookup = fn(std::net::IpAddr) -> futures::future::BoxFuture<'sta
 
 /// The result of the [`ConnectionChecks`].
 pub(crate) enum Caller {
-    Accepted(Stream),
+    Accepted(Stream, PeerTrust),
     Rejected(RejectedCaller),
 }
 
@@ -75,6 +76,7 @@ impl ConnectionChecks {
                 return Ok(Caller::Rejected(RejectedCaller::new(stream, reason.to_string())));
             }
         };
+        let trust = if entered.peer.is_some() { PeerTrust::Trusted } else { PeerTrust::Unverified };
         if let (Some(certificate), Some(from), Some(names_of)) =
             (entered.peer, from, self.origin_check)
             && let Err(mismatch) = origin::check(&certificate, from, names_of).await
@@ -84,7 +86,7 @@ impl ConnectionChecks {
             self.warn_once(from, &reason);
             return Ok(Caller::Rejected(RejectedCaller::new(entered.stream, reason)));
         }
-        Ok(Caller::Accepted(entered.stream))
+        Ok(Caller::Accepted(entered.stream, trust))
     }
 
     /// Logs the first rejection of each address.

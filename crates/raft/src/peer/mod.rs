@@ -23,6 +23,7 @@ mod origin;
 mod path;
 mod pool;
 pub(crate) mod presence;
+pub(crate) mod proof;
 pub(crate) mod recall;
 mod rejected_caller;
 mod resolver;
@@ -44,6 +45,7 @@ pub(crate) use discover::{
 pub(crate) use discovery_server::DiscoveryServer;
 pub use forks::ForkStatus;
 pub(crate) use frame::{Frame, Kind};
+pub(crate) use handshake::PeerTrust;
 pub(crate) use install::InstallLock;
 pub(crate) use link::{LeaderConnection, Link};
 pub use listener::{PeerListener, ReverseLookup};

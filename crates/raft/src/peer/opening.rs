@@ -10,6 +10,7 @@ use tokio::io::AsyncWriteExt;
 
 use super::connection::Connection;
 use super::frame::{self, Frame, Kind, PREFACE};
+use super::handshake::PeerTrust;
 use super::message::{HandshakeRejection, Hello};
 use super::path::Path;
 use super::pool::LocalMember;
@@ -139,7 +140,7 @@ impl Opener {
         match answer.kind {
             Kind::Welcome => {
                 let hello = Hello::parse(&mut payload).map_err(io::Error::other)?;
-                self.local.check_handshake(&hello, payload).map_err(|refusal| {
+                self.local.check_handshake(&hello, payload, PeerTrust::Trusted).map_err(|refusal| {
                     io::Error::new(io::ErrorKind::ConnectionRefused, refusal.text)
                 })
             }

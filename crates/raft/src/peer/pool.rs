@@ -32,9 +32,9 @@ use crate::state_machine::MachineState;
 const COMPLAINTS_MAX: usize = 64;
 
 /// The error message for a member whose incarnation differs from the one that the cluster has recorded.
-fn other_incarnation(member: u64, pinned: Incarnation) -> String {
+fn other_incarnation(member: u64) -> String {
     format!(
-        "member {member:x} has another data directory (incarnation {pinned}): this directory is a copy or \
+        "member {member:x} has another data directory: this directory is a copy or \
          was recreated, and must not run as that member; remove the member and join again"
     )
 }
@@ -78,6 +78,10 @@ pub(crate) struct LocalMember {
     pub(crate) rivals: Rivals,
     /// The witness fences the clusters that this one has replaced, so this one never gives way by itself.
     pub(crate) has_witness: bool,
+    /// This member was admitted by a join request, whose response has pinned the other members.
+    pub(crate) was_admitted: bool,
+    /// A leader has sent something to this process, or this member has been elected.
+    has_seen_leader: AtomicBool,
     /// Completes when the recovered cluster that replaces this one has been recorded on disk.
     superseded: Once,
 }
@@ -120,6 +124,8 @@ impl LocalMember {
             forks,
             rivals: Rivals::default(),
             has_witness: false,
+            was_admitted: false,
+            has_seen_leader: AtomicBool::new(false),
             superseded: Once::new(),
         }
     }
@@ -144,6 +150,17 @@ impl LocalMember {
     /// Records a message from a member that claims to be the leader.
     pub(crate) fn hears(&self) {
         *self.heard.lock() = Instant::now();
+        self.note_leader();
+    }
+
+    /// Records that the cluster has a leader, which may be this member.
+    pub(crate) fn note_leader(&self) {
+        self.has_seen_leader.store(true, Ordering::Relaxed);
+    }
+
+    /// Whether [`Self::note_leader`] has been called.
+    pub(crate) fn has_seen_leader(&self) -> bool {
+        self.has_seen_leader.load(Ordering::Relaxed)
     }
 
     /// Time since a leader sent something.
@@ -190,10 +207,28 @@ impl LocalMember {
         newest.or_else(applied).map(Incarnation)
     }
 
+    /// A member's incarnation according to the membership, or else the pinned one.
+    pub(super) fn known_incarnation(&self, member: u64) -> Option<Incarnation> {
+        self.recorded_incarnation(member).or_else(|| self.data_dir.pinned(MemberId(member)))
+    }
+
+    /// Whether `member` is in the membership or has been pinned.
+    pub(super) fn knows_member(&self, member: u64) -> bool {
+        let is_in_newest = self.members.lock().contains_key(&member);
+        let is_in_applied = self.machine.membership.read().stored.get_node(&member).is_some();
+        is_in_newest || is_in_applied || self.data_dir.pinned(MemberId(member)).is_some()
+    }
+
+    /// Whether the membership has this member's incarnation, so that every later member knows it. Until then, as after
+    /// `member add`, this member cannot tell its leader from a stranger.
+    pub(super) fn is_known_to_cluster(&self) -> bool {
+        self.was_admitted || self.recorded_incarnation(self.member).is_some()
+    }
+
     /// Why this member must not run: the membership names another data directory for it.
     pub(crate) fn incarnation_mismatch(&self, membership: &StoredMembership) -> Option<String> {
         let pinned = membership.get_node(&self.member)?.incarnation?;
-        (pinned != self.incarnation.0).then(|| other_incarnation(self.member, Incarnation(pinned)))
+        (pinned != self.incarnation.0).then(|| other_incarnation(self.member))
     }
 
     /// Time since a frame of a member came in.
@@ -261,6 +296,30 @@ impl LocalMember {
     /// pin is made durable before any message from the peer is processed.
     pub(crate) fn check_peer(&self, hello: &Hello) -> Result<(), HandshakeRejection> {
         let refuse = |text| Err(HandshakeRejection::new(text));
+        self.check_addressing(hello)?;
+        let member = MemberId(hello.from);
+        if let Some(pinned) = self.recorded_incarnation(hello.from) {
+            let offered = hello.incarnation;
+            if pinned == offered {
+                return Ok(());
+            }
+            let mismatch = PinMismatch::Different { member, offered };
+            return refuse(format!("member {:x}: {mismatch}", hello.from));
+        }
+        let is_new = self.data_dir.pinned(member).is_none();
+        self.data_dir.pin(member, hello.incarnation).map_err(|error| {
+            HandshakeRejection::new(format!("member {:x}: {error}", hello.from))
+        })?;
+        if is_new {
+            // Wake the task with which a leader records the peer's incarnation in the membership.
+            self.machine.members_to_tend.notify_one();
+        }
+        Ok(())
+    }
+
+    /// Checks that the handshake is for this member, from a member of this cluster that was not removed.
+    pub(super) fn check_addressing(&self, hello: &Hello) -> Result<(), HandshakeRejection> {
+        let refuse = |text| Err(HandshakeRejection::new(text));
         // Before the other checks: every member that the peer knows may have been replaced since.
         if let Some(notice) = self.end_of_membership(hello) {
             return Err(notice);
@@ -276,23 +335,6 @@ impl LocalMember {
             return refuse(format!(
                 "member ID mismatch: the request is for member {wanted:x}, but this is member {ours:x}"
             ));
-        }
-        let member = MemberId(hello.from);
-        if let Some(pinned) = self.recorded_incarnation(hello.from) {
-            let offered = hello.incarnation;
-            if pinned == offered {
-                return Ok(());
-            }
-            let mismatch = PinMismatch::Different { member, pinned, offered };
-            return refuse(format!("member {:x}: {mismatch}", hello.from));
-        }
-        let is_new = self.data_dir.pinned(member).is_none();
-        self.data_dir.pin(member, hello.incarnation).map_err(|error| {
-            HandshakeRejection::new(format!("member {:x}: {error}", hello.from))
-        })?;
-        if is_new {
-            // Wake the task with which a leader records the peer's incarnation in the membership.
-            self.machine.members_to_tend.notify_one();
         }
         Ok(())
     }

@@ -121,16 +121,15 @@ impl DataDirError {
 /// A peer's incarnation is not accepted.
 #[derive(Debug, Error)]
 pub enum PinMismatch {
-    /// Another one is pinned: the member's disk was lost or exchanged.
+    /// Another one is pinned: the member's disk was lost or exchanged. The caller receives the message, which therefore
+    /// must not have the pinned incarnation: whoever knows it can connect as that member.
     #[error(
-        "member {member} now uses a different data directory (pinned incarnation {pinned}, offered \
-         {offered}); remove that member and add it again"
+        "member {member} now uses a different data directory (incarnation {offered}); remove \
+         that member and add it again"
     )]
     Different {
         /// The peer.
         member: MemberId,
-        /// The incarnation pinned at first contact.
-        pinned: Incarnation,
         /// The incarnation that the peer presents now.
         offered: Incarnation,
     },

@@ -41,7 +41,7 @@ impl Pins {
     pub fn pin(&mut self, member: MemberId, offered: Incarnation) -> Result<(), PinMismatch> {
         match self.pins.get(&member) {
             Some(&pinned) if pinned == offered => Ok(()),
-            Some(&pinned) => Err(PinMismatch::Different { member, pinned, offered }),
+            Some(_) => Err(PinMismatch::Different { member, offered }),
             None => {
                 let mut pins = self.pins.clone();
                 pins.insert(member, offered);

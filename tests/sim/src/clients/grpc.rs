@@ -193,6 +193,9 @@ impl Connection {
         let mut head = http::Request::post(format!("http://member/{package}{method}"));
         if let Some(token) = self.new_token.borrow().as_ref().or(self.token.as_ref()) {
             head = head.header("token", token.as_str());
+        } else if method == "Auth/AuthEnable" {
+            // v2 authentication may be on already.
+            head = head.header("authorization", super::optional::V2_ROOT.authorization());
         }
         if let Some(user_agent) = self.user_agent {
             head = head.header("user-agent", user_agent);

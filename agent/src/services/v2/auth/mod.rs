@@ -11,7 +11,9 @@ mod roles;
 mod users;
 
 pub use self::login::BasicLogin;
-pub use self::records::{admits_guests, disable, enable, is_enabled, is_hidden};
+pub use self::records::{
+    admits_guests, disable, enable, enabled_root, is_enabled, is_enabled_in, is_hidden,
+};
 pub use self::roles::{ReadWritePatterns, Role, Rules};
 pub use self::users::User;
 

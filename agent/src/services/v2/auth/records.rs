@@ -4,6 +4,7 @@ use std::sync::{Arc, LazyLock};
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use store::SharedStore;
 use store::v2::auth_paths::{ENABLED, ROLES, SWITCH_VERSION, USERS, place};
 use store::v2::{DeleteScope, Error, ErrorCode, Expected, Index, New, Path, Write};
 
@@ -29,7 +30,20 @@ pub fn is_hidden(path: &Path) -> bool {
 
 /// Whether v2 authentication is enabled.
 pub fn is_enabled(member: &Member) -> bool {
-    member.store.read(|store| store.v2().contains(&SWITCH))
+    is_enabled_in(&member.store)
+}
+
+/// As [`is_enabled`], for a store whose member may not serve yet.
+pub fn is_enabled_in(store: &SharedStore) -> bool {
+    store.read(|store| store.v2().contains(&SWITCH))
+}
+
+/// The user root, if v2 authentication is enabled.
+pub fn enabled_root(store: &SharedStore) -> Option<User> {
+    if !is_enabled_in(store) {
+        return None;
+    }
+    read_in(store, &place(&[USERS, ROOT])).map(|(user, _)| user)
 }
 
 /// Whether the guest role applies. Beside v3 authentication it does not if the stored switch is the old `true`: that
@@ -39,7 +53,11 @@ pub fn admits_guests(member: &Member) -> bool {
 }
 
 fn read<T: DeserializeOwned>(member: &Member, path: &Path) -> Option<(T, Index)> {
-    member.store.read(|store| {
+    read_in(&member.store, path)
+}
+
+fn read_in<T: DeserializeOwned>(store: &SharedStore, path: &Path) -> Option<(T, Index)> {
+    store.read(|store| {
         let listing = store.v2().get(path, false, now()).ok()?;
         let (_, node) = listing.nodes.first()?;
         Some((serde_json::from_str(node.value()?).ok()?, node.modified))
@@ -98,16 +116,15 @@ pub async fn enable(member: &Arc<Member>, by: &Principal) -> Result<(), Refusal>
     Ok(put(member, by, SWITCH.clone(), &SWITCH_VERSION, None).await?)
 }
 
-/// Creates the guest role with access to all keys, as etcd does. While v3 authentication protects
-/// the keys, that default would open them to everyone: then guests start with no access.
+/// Creates the guest role without access; etcd's may read and write all keys. While v3 authentication protects the keys,
+/// a stored role with etcd's default is closed too, because it would open them to everyone.
 async fn prepare_guest(member: &Arc<Member>, by: &Principal) -> Result<(), Error> {
     let path = place(&[ROLES, GUEST]);
     let (open, closed) = (Role::with_everything(GUEST), Role::with_nothing(GUEST));
     let stored = read::<Role>(member, &path);
     let is_protected = member.store.auth_is_enabled();
     let Some((guest, index)) = stored else {
-        let role = if is_protected { &closed } else { &open };
-        return put(member, by, path, role, None).await;
+        return put(member, by, path, &closed, None).await;
     };
     if is_protected && guest == open {
         return put(member, by, path, &closed, Some(index)).await;

@@ -81,7 +81,9 @@ impl Role {
         write.retain(|pattern| !patterns(&revoked.write).contains(pattern));
         let is_same = read == patterns(&self.permissions.kv.read)
             && write == patterns(&self.permissions.kv.write);
-        if is_same {
+        // etcd's procedure revokes the guest's default permissions, which the guest does not have here.
+        let closes_guest = self.role == super::GUEST && read.is_empty() && write.is_empty();
+        if is_same && !closes_guest {
             let text = "Role not updated. Use grant/revoke to update the role.";
             return Err(Refusal::new(400, text.to_owned()));
         }

@@ -11,7 +11,7 @@ use crate::bootstrap::recovery::Survivor;
 use crate::bootstrap::start::StartError;
 use crate::model::conflict::describe_conflict;
 use crate::model::marker::ProcessIdentity;
-use crate::peer::Rival;
+use crate::peer::{Rival, is_refusal};
 
 impl JoinProcedure<'_> {
     /// Keeps the data in place, and reports the writes to the members of cluster `successor`.
@@ -29,7 +29,16 @@ impl JoinProcedure<'_> {
         let members = facts.answers.iter().filter(|peer| peer.found.cluster == successor);
         let reports = members.map(|peer| rival.report_to(&self.dialer, &peer.address));
         // The next round reports again.
-        futures::future::join_all(reports).await;
+        let outcomes = futures::future::join_all(reports).await;
+        let is_heard = outcomes.iter().any(Result::is_ok);
+        let refusal = outcomes.into_iter().filter_map(Result::err).find(is_refusal);
+        if let Some(refusal) = refusal
+            && !is_heard
+        {
+            return RoundOutcome::Diverged(format!(
+                "this member has writes that cluster {successor:x} lacks, and cannot report them: {refusal}"
+            ));
+        }
         RoundOutcome::Diverged(describe_conflict(identity.cluster_id, successor, meeting))
     }
 

@@ -13,11 +13,14 @@ use super::{JoinProcedure, JoinProgress, PAUSE_MAX, RoundOutcome};
 use crate::bootstrap::start::StartError;
 use crate::bootstrap::start_fault::StartFault;
 use crate::model::fail_point::fail_point;
-use crate::model::join_request::{JoinRequest, JoinRequestKind, JoinResponse, NAME_REMOVED};
+use crate::model::join_request::{
+    JoinRequest, JoinRequestKind, JoinResponse, KnownMember, NAME_REMOVED,
+};
 use crate::model::marker::ProcessIdentity;
 use crate::model::milestone::Milestone;
 use crate::model::url_match::{DNS_WAIT, match_urls};
 use crate::model::waits::Advice;
+use crate::peer::is_refusal;
 
 /// Election timeouts after which `boot` treats a rejection as final. A member that has just died counts as alive
 /// for two.
@@ -27,6 +30,7 @@ const REFUSED_FOR: u32 = 5;
 struct Grant {
     cluster: u64,
     member: MemberId,
+    members: Vec<KnownMember>,
     /// The cluster is in quarantine until this many members vote. A new member would otherwise accept writes.
     voters_needed: Option<usize>,
 }
@@ -66,6 +70,7 @@ impl JoinProcedure<'_> {
             },
         };
         let mut last = "no member responded to the join request".to_owned();
+        let mut refusal = None;
         let mut members: Vec<_> =
             answers.iter().filter(|peer| peer.found.cluster == cluster).collect();
         members.sort_by_key(|member| !member.has_quorum());
@@ -83,7 +88,8 @@ impl JoinProcedure<'_> {
                     if granted == cluster {
                         tracing::info!(members = members.len(), "join request accepted");
                         Milestone::Admitted.announce();
-                        let grant = Grant { cluster, member: MemberId(member), voters_needed };
+                        let grant =
+                            Grant { cluster, member: MemberId(member), members, voters_needed };
                         return self.granted(directory, &join_request, grant, space).await;
                     }
                     last = format!("the join request was accepted by another cluster, {granted:x}");
@@ -107,13 +113,17 @@ impl JoinProcedure<'_> {
                 Ok(JoinResponse::IncarnationTaken) => return self.renew_incarnation(&directory),
                 Ok(JoinResponse::NameRemoved) => return Ok(self.name_removed()),
                 Ok(JoinResponse::Refuse { reason }) => return self.refused(&reason),
+                Ok(JoinResponse::Unproven) => last = format!("{} demands a proof", answer.address),
+                Err(error) if is_refusal(&error) => {
+                    refusal = Some(format!("{} refused the join request: {error}", answer.address));
+                }
                 Err(error) => {
                     last =
                         format!("{} did not respond to the join request: {error}", answer.address)
                 }
             }
         }
-        Ok(RoundOutcome::after(last))
+        Ok(RoundOutcome::after(refusal.unwrap_or(last)))
     }
 
     /// This member's peer URLs as the cluster spells them, or else as `--initial-cluster` does. The leader compares
@@ -157,7 +167,7 @@ impl JoinProcedure<'_> {
         &self,
         mut directory: DataDir,
         join_request: &JoinRequest,
-        Grant { cluster, member, voters_needed }: Grant,
+        Grant { cluster, member, members, voters_needed }: Grant,
         space: SpaceNeeded,
     ) -> Result<RoundOutcome, StartError> {
         if let Some(former) = directory.identity() {
@@ -180,6 +190,7 @@ impl JoinProcedure<'_> {
         if let Some(voters) = voters_needed.map(|voters| voters.to_string()) {
             blocking(|| directory.set_boot_record(BootRecord::Quarantine, Some(&voters)))?;
         }
+        blocking(|| pin_peers(&directory, member, &members))?;
         self.identify(&directory, cluster, member)?;
         fail_point("claimant:identified");
         Ok(RoundOutcome::Done)
@@ -237,6 +248,23 @@ impl JoinProcedure<'_> {
         }
         Ok(RoundOutcome::after(reason))
     }
+}
+
+/// Pins the other members, so that this member can tell them from a stranger before it has received the membership.
+fn pin_peers(
+    directory: &DataDir,
+    own: MemberId,
+    members: &[KnownMember],
+) -> Result<(), StartError> {
+    for peer in members.iter().filter(|member| member.id != own.0) {
+        let Some(incarnation) = peer.incarnation else { continue };
+        // An attempt to bootstrap may have left another pin. No peer depends on it.
+        directory.unpin(MemberId(peer.id))?;
+        directory
+            .pin(MemberId(peer.id), Incarnation(incarnation))
+            .map_err(std::io::Error::other)?;
+    }
+    Ok(())
 }
 
 /// Whether a responding member lists one of `peer_urls`.

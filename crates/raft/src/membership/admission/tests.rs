@@ -247,3 +247,26 @@ fn discovery_token_size_limits_admission_but_removes_no_member() {
         assert_eq!(crate::membership::removals::due(&now, HOUR), []);
     }
 }
+
+#[test]
+fn only_an_added_or_admitted_requester_is_expected() {
+    let request = join_request();
+    let expects = |member: MemberView, request: &JoinRequest| {
+        let mut now = cluster("as", None);
+        now.members.push(member);
+        is_expected(request, &now)
+    };
+    let (peer_urls, silent) = (request.peer_urls.clone(), member(3, Liveness::Silent));
+    let at_its_url = MemberView { peer_urls, ..silent };
+    let added = MemberView { name: String::new(), incarnation: None, ..at_its_url.clone() };
+    assert!(expects(added.clone(), &request));
+    let admitted = MemberView { incarnation: Some(request.incarnation.0), ..at_its_url.clone() };
+    assert!(expects(admitted, &request));
+
+    assert!(!expects(at_its_url, &request) && !expects(namesake(Liveness::Silent), &request));
+    let named = JoinRequest { name: "m2".to_owned(), ..join_request() };
+    assert!(!expects(added.clone(), &named), "it would replace the silent member");
+    let mut elsewhere = join_request();
+    elsewhere.peer_urls.push("http://10.9.9.9:2380".to_owned());
+    assert!(!expects(added, &elsewhere));
+}

@@ -142,6 +142,14 @@ impl DataDir {
         Ok(self.files().incarnation(IncarnationPurpose::Bootstrap)?.is_some())
     }
 
+    /// Whether this directory has sent a join request.
+    ///
+    /// # Errors
+    /// When that cannot be read.
+    pub fn has_asked_to_join(&self) -> Result<bool, DataDirError> {
+        Ok(self.files().incarnation(IncarnationPurpose::Claim)?.is_some())
+    }
+
     fn incarnation_for(&self, purpose: IncarnationPurpose) -> Result<Incarnation, DataDirError> {
         // Held, so that the identity is not created meanwhile.
         let current = self.identity.lock();

@@ -12,6 +12,8 @@ mod paged_read;
 mod slow_range;
 mod v2;
 
+pub use self::v2::users::ROOT as V2_ROOT;
+
 use super::{Clients, model};
 use crate::setup::Setup;
 use crate::trace;

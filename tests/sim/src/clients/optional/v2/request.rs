@@ -58,6 +58,13 @@ pub struct Login<'a> {
     pub password: &'a str,
 }
 
+impl Login<'_> {
+    /// The value of the header `authorization`.
+    pub fn authorization(self) -> String {
+        format!("Basic {}", BASE64_STANDARD.encode(format!("{}:{}", self.name, self.password)))
+    }
+}
+
 pub struct HttpResponse {
     pub status: StatusCode,
     head: String,
@@ -101,9 +108,8 @@ impl HttpRequest<'_> {
 
     fn encode(&self, address: SocketAddr) -> String {
         let mut head = format!("{} /v2/{} HTTP/1.0\r\nhost: {address}\r\n", self.method, self.path);
-        if let Some(Login { name, password }) = self.login {
-            let credentials = BASE64_STANDARD.encode(format!("{name}:{password}"));
-            head.push_str(&format!("authorization: Basic {credentials}\r\n"));
+        if let Some(login) = self.login {
+            head.push_str(&format!("authorization: {}\r\n", login.authorization()));
         }
         let body = self.body.as_ref().map(Value::to_string).unwrap_or_default();
         format!("{head}content-length: {}\r\n\r\n{body}", body.len())
