@@ -177,10 +177,13 @@ pub fn authentication_enabled_by_hand_stays() {
         http(&etcd, Method::PUT, "/v2/auth/users/root", r#"{"user":"root","password":"v2"}"#),
         201
     );
+    let guest = r#"{"role":"guest","permissions":{"kv":{"read":["/*"],"write":["/*"]}}}"#;
+    assert_eq!(http(&etcd, Method::PUT, "/v2/auth/roles/guest", guest), 201);
     assert_eq!(http(&etcd, Method::PUT, "/v2/auth/enable", ""), 200);
     let client = Etcdctl::new(&etcd.client_url("etcd/0"), None);
     client.run(&["user", "add", "root:mine"]).unwrap();
-    client.run(&["auth", "enable"]).unwrap();
+    client.run(&["user", "grant-role", "root", "root"]).unwrap();
+    assert_eq!(http(&etcd, Method::POST, "/v3/auth/enable", "{}"), 200);
     let before = users(&etcd, "etcd/0");
     etcd.model.update_status();
     etcd.model.drain().unwrap();
@@ -231,6 +234,10 @@ fn http(etcd: &Etcd, method: Method, path: &str, body: &str) -> u16 {
     let address = format!("{}:2379", etcd.model.address("etcd/0").unwrap());
     let mut request = WebRequest::get(&address, path).method(method);
     request.body = body.to_owned().into();
+    if path == "/v3/auth/enable" {
+        // v2's root:v2
+        request.headers.push(("authorization", "Basic cm9vdDp2Mg==".to_owned()));
+    }
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     runtime.block_on(fetch(request)).unwrap().status.into()
 }
