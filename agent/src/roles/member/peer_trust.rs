@@ -1,4 +1,4 @@
-//! Warns when clients can connect to the peer port. A process that the peer port accepts can join
+//! Compares the certificates that the client port and the peer port demand. A process with a peer certificate can join
 //! the cluster and receives every key, whatever users and roles say.
 
 use std::net::IpAddr;
@@ -18,11 +18,22 @@ pub(super) fn warning(config: &Config) -> Option<String> {
     let is_open = |url: &&Url| !is_local(url) && (peers.is_none() || !url.speaks_tls());
     if let Some(url) = config.urls.listen_peer.iter().find(is_open) {
         return Some(format!(
-            "clients need a certificate but peers at {url} do not, so anyone who reaches that \
-             address {CONSEQUENCE}; use https with --peer-trusted-ca-file, or firewall the peer port"
+            "clients need a certificate but peers at {url} do not, so anyone who intercepts \
+             their traffic can read every key, and a joining member needs a password; use https with \
+             --peer-trusted-ca-file"
         ));
     }
     shared_ca(clients, peers?)
+}
+
+/// Whether every client on another machine needs a certificate.
+pub(super) fn clients_need_certificates(config: &Config) -> bool {
+    let Some(side) = &config.certificates.client else { return false };
+    let urls = || config.urls.listen_client.iter().chain(&config.urls.listen_client_http);
+    demands_certificates(side)
+        && !side.is_cert_optional
+        && urls().any(Url::speaks_tls)
+        && urls().all(|url| url.speaks_tls() || is_local(url))
 }
 
 fn shared_ca(clients: &Side, peers: &Side) -> Option<String> {
@@ -73,6 +84,22 @@ mod tests {
         }
         let flags = flags.replace('@', &directory.path().display().to_string());
         super::warning(&config(directory.path(), &flags.split(' ').collect::<Vec<_>>()))
+    }
+
+    #[test]
+    fn clients_need_certificates_only_if_no_other_machine_can_connect_without() {
+        let directory = tempfile::tempdir().expect("a directory");
+        for (flags, expected) in [
+            ("https://10.0.0.1:1", true),
+            ("https://10.0.0.1:1,http://127.0.0.1:2", true),
+            ("https://10.0.0.1:1,http://10.0.0.1:2", false),
+            ("http://127.0.0.1:2", false),
+            ("https://10.0.0.1:1 --client-cert-optional", false),
+        ] {
+            let flags = format!("{CLIENTS} --listen-client-urls={flags}");
+            let config = config(directory.path(), &flags.split(' ').collect::<Vec<_>>());
+            assert_eq!(super::clients_need_certificates(&config), expected, "{flags}");
+        }
     }
 
     #[test]
