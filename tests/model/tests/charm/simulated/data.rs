@@ -142,6 +142,7 @@ fn removal_leaves_nothing_but_data() {
     etcd.model.drain().unwrap();
     traces(&root, &root, &mut found);
     let data = ["", "/etcd-0", "/etcd-0.owner", "/etcd-0/member", "/etcd-0/member/identity"];
+    assert!(found.remove("var/backups/quorate-etcd-0"), "the backups are data too");
     assert_eq!(found, data.map(|path| format!("var/lib/quorate{path}")).into());
     assert_eq!(fs::read_to_string(root.join("etc/passwd")).unwrap(), "root:x:0:0\n");
     assert!(is_logged(&etcd, "data is kept in"));

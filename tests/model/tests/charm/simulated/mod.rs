@@ -65,6 +65,7 @@ pub fn add(suite: &mut Suite<'_>) {
     cases!(
         suite.scenario(),
         tls::closed::new_application_is_never_open,
+        tls::closed::refreshed_application_keeps_its_scheme_and_its_clients,
         tls::closed::peer_databags_hold_no_private_key,
         tls::closed::access_ends_with_the_relation,
         tls::closed::access_ends_with_the_relation_under_a_provider
@@ -111,9 +112,10 @@ impl Etcd {
         self.fake.as_ref().unwrap().world()
     }
 
-    /// The number of recorded calls that contain `part`.
+    /// The number of recorded calls that contain `part`, without those for the backup service.
     fn calls(&self, part: &str) -> usize {
-        self.world().calls.iter().filter(|call| call.contains(part)).count()
+        let counts = |call: &&String| call.contains(part) && !call.contains("-backup.service");
+        self.world().calls.iter().filter(counts).count()
     }
 
     fn forget_calls(&self) {

@@ -110,8 +110,9 @@ fn certificate_is_stable(juju: Version, endpoint: &str) {
     let etcd = secured(juju);
     etcd.set(&[("client-cert-auth", "true")]);
     let mut relation = relate(&etcd, endpoint);
-    let has_certificate =
-        |number| format!("{:?}", etcd.peer_bag(APP)).contains(&format!("relation-{number}"));
+    let has_certificate = |number| {
+        etcd.peer_bag(APP)["tls-client-certificates"].contains(&format!("relation-{number}"))
+    };
     for _ in 0..2 {
         etcd.becomes_healthy();
         assert!(has_certificate(relation));

@@ -41,6 +41,8 @@ fn departed_hooks_replace_a_failing_goal_state() {
     let etcd = healthy(3);
     etcd.model.break_tool("goal-state", Some(GOAL_STATE_ERROR));
     etcd.model.force_remove_unit(&etcd.juju_leader()).unwrap();
+    // A later unit gets no departed hook, so as the Juju leader it would miss the removal.
+    etcd.model.move_leader(&etcd.units()[0]).unwrap();
     etcd.model.add_units(APP, 1, &[]).unwrap();
     etcd.becomes_healthy();
     assert!(

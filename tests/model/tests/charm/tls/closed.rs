@@ -130,3 +130,41 @@ pub fn new_application_is_never_open(juju: Version) {
     etcd.becomes_healthy();
     etcd.store().put("key", "value");
 }
+
+/// An application with the databag that the charm of 0.6 left keeps HTTP. With TLS it requires certificates, and its
+/// clients' keys leave the databag unchanged.
+pub fn refreshed_application_keeps_its_scheme_and_its_clients(juju: Version) {
+    let etcd = Etcd::healthy_on(juju, 105, 1, &[("tls-grace", "0")]);
+    let peers = etcd.model.peer_relation(APP).unwrap();
+    let refresh_from = |bag: &[(&str, &str)]| {
+        let unrecorded = [("default-tls", ""), ("default-client-cert-auth", "")];
+        etcd.model.write_databag(peers, APP, &[bag, &unrecorded].concat()).unwrap();
+        etcd.model.refresh(APP, &etcd.charm()).unwrap();
+    };
+    let answers_stranger = |scheme: &str| {
+        Gateway::anonymous(etcd.client_url("etcd/1").replace("http", scheme)).answers(&etcd)
+    };
+    refresh_from(&[]);
+    for (option, _) in CLOSED {
+        etcd.model.reset_config(APP, option).unwrap();
+    }
+    etcd.model.add_units(APP, 1, &[]).unwrap();
+    etcd.becomes_healthy();
+    assert!(answers_stranger("http") && !etcd.peer_bag(APP).contains_key("tls-phase"));
+
+    super::relate_client(&etcd);
+    etcd.model.set_config(APP, &[("tls", "true")]).unwrap();
+    super::becomes_tls(&etcd);
+    assert!(!answers_stranger("http") && !answers_stranger("https"));
+
+    let relation = etcd.model.relation("app", APP).unwrap();
+    let before = clients(&etcd, relation, None);
+    let key = json!(etcd.model.databag_in(relation, "etcd/0")["client_key"]);
+    let with_keys = etcd.peer_bag(APP)["tls-client-certificates"]
+        .replace(r#""key":"""#, &format!(r#""key":{key}"#));
+    assert!(with_keys.contains("PRIVATE KEY"));
+    refresh_from(&[("tls-clients", &with_keys), ("tls-client-certificates", "")]);
+    etcd.becomes_healthy();
+    assert_eq!(clients(&etcd, relation, None), before);
+    assert!(!format!("{:?}", etcd.peer_bag(APP)).contains("PRIVATE KEY"));
+}
