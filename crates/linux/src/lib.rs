@@ -9,6 +9,7 @@ compile_error!(
     "Quorate requires Linux. Build and run it on a Linux machine, or in a Linux VM or container (docs/guide/docker.md)."
 );
 
+pub mod disk;
 pub mod files;
 pub mod memory;
 pub mod tcp;

@@ -236,3 +236,33 @@ pub async fn into_cluster_reads_encrypted_backups(server: Server) {
     fixture.run(&format!("{RESTORE} --yes --identity-file key"));
     assert_eq!(contents(&fixture), "app/a 1 app/b 1");
 }
+
+pub async fn undo_finds_the_last_deletion_in_the_cluster_or_in_an_older_chain(server: Server) {
+    const UNDO: &str = "backup restore --from STORE --undo --prefix app/ --yes";
+    let fixture = Fixture::start(&server).await;
+    fixture.put("app/a 1");
+    fixture.back_up("full");
+    fails(&fixture, UNDO, "have a deletion under the prefix");
+
+    // No backup has these keys or their deletion.
+    fixture.put("app/b 2");
+    let complete = fixture.put("app/c 3");
+    fixture.run("del app/c");
+    fixture.run("del app/ --prefix");
+    assert_has(&fixture.run(UNDO), "wrote 2 of 2");
+    assert_eq!(contents(&fixture), "app/a 1 app/b 2");
+    assert_has(&fixture.run(UNDO), "nothing to write");
+    fixture.run(&format!("{UNDO} --revision {complete}"));
+    assert_eq!(contents(&fixture), "app/a 1 app/b 2 app/c 3");
+
+    // The newest chain begins after the deletion.
+    fixture.run("del app/b");
+    fixture.back_up("incremental");
+    fixture.put("other 1");
+    fixture.run(&format!("compaction {} --physical", fixture.put("other 2")));
+    fails(&fixture, UNDO, "is compacted");
+    fixture.back_up("full");
+    assert_has(&fixture.run(UNDO), "wrote 1 of 1");
+    assert_eq!(contents(&fixture), "app/a 1 app/b 2 app/c 3");
+    fixture.refuses(&format!("{UNDO} --line 1"), "--undo chooses the backup itself");
+}

@@ -24,6 +24,7 @@ pub use jobs::download::{Download, Downloaded};
 pub use jobs::export::export;
 pub use jobs::reservation::reserve;
 pub use jobs::runner::{Policy, Runner};
+pub use jobs::schedule::Schedule;
 pub use jobs::session::Session;
 pub use jobs::space_guard::SpaceGuard;
 pub use jobs::spool::replace;

@@ -56,10 +56,11 @@ impl Export {
         let v2_gap = v2.ok().and_then(|header| V2Gap::of(header.as_ref()));
         let restored = progress::during("exporting", || export(full, point, &output))?;
 
-        let (warnings, unknown_leases) = match restored {
+        let (mut warnings, unknown_leases) = match restored {
             Some(restored) => (restored.warnings, restored.unknown_leases),
             None => (v2_gap.iter().map(|gap| gap.missing().to_owned()).collect(), Vec::new()),
         };
+        warnings.extend(selection.age_warning(&wanted));
         warnings.iter().for_each(|warning| note(format!("warning: {warning}")));
         let exported = Exported {
             backup: Backup { warnings, ..Entry { revision, ..last }.description() },

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use backup::command::MemberFlags;
 use backup::progress;
-use backup::stores::{Download, Downloaded, Entry, Error, Selection, note};
+use backup::stores::{Download, Downloaded, Entry, Error, Headroom, Selection, note};
 use backup::{PointInTime, UNKNOWN_LEASE_TTL_S};
 use clap::{Args, Command, FromArgMatches};
 use json_types::quoratectl::{Backup, Loss, Restored};
@@ -23,7 +23,7 @@ pub struct Restore {
     store: Origin,
     #[command(flatten)]
     selection: Selection,
-    /// Directory for downloaded backups; by default on the disk of the data directory, or TMPDIR with --into-cluster
+    /// Directory for downloaded backups; by default on the disk of the data directory, TMPDIR with --into-cluster, or a directory store itself with --undo
     #[arg(long, value_name = "path")]
     spool_dir: Option<PathBuf>,
     #[command(flatten)]
@@ -47,14 +47,27 @@ impl Restore {
             let text = "--into-cluster creates no data directory; remove --data-dir and the other flags of snapshot restore";
             return Err(Failure::Arguments(text.to_owned()));
         }
-        let place = self.spool_dir.clone().unwrap_or_else(std::env::temp_dir);
+        let (mut store, mut place) = (self.store.open()?, self.spool_dir.clone());
+        let mut selection = &self.selection;
+        let whole_chains = Selection::default();
+        if options.is_undo {
+            if selection.names_a_backup() {
+                let text = "--undo chooses the backup itself; remove --id, --time, --line and --cluster-id";
+                return Err(Failure::Arguments(text.to_owned()));
+            }
+            selection = &whole_chains;
+            // This runs beside a member, often on its disk.
+            store = store.with_headroom(Headroom::Automatic);
+            place = place.or_else(|| store.directory().map(PathBuf::from));
+        }
+        let place = place.unwrap_or_else(std::env::temp_dir);
         let download = Download {
-            store: self.store.open()?,
+            store,
             directory: nearest_directory(&place),
-            selection: &self.selection,
+            selection,
             skip_hash_check: false,
         };
-        into_cluster::run(options, &download, context).await
+        into_cluster::run(options, &download, self.selection.revision, context).await
     }
 
     async fn restore_directory(&self, context: &mut Context) -> Result<(), Failure> {
@@ -82,7 +95,8 @@ impl Restore {
         let restored = restored.map_err(failed)?;
 
         let unknown_leases = restored.unknown_leases.iter().copied().map(report_lease).collect();
-        let warnings = restored.warnings.clone();
+        let mut warnings = restored.warnings.clone();
+        warnings.extend(self.selection.age_warning(&wanted));
         warnings.iter().for_each(|warning| note(format!("warning: {warning}")));
         let report = Restored {
             backup: Backup { warnings, ..Entry { revision, ..last }.description() },

@@ -4,18 +4,19 @@ use std::ffi::OsString;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use backup::stores::{Error, Policy, Runner, note, replace};
+use backup::stores::{Error, Policy, Runner, Schedule, note, replace};
 use clap::{Args, Parser};
-use tokio::time::{MissedTickBehavior, interval, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::flags::To;
-use crate::flags::{Global, Line, duration, explained};
+use crate::flags::{Global, Line, explained};
 use crate::model::failure::Failure;
 use crate::process::Interrupt;
 use crate::session::context::Context;
 use crate::session::target::Target;
 
-/// How often to check whether a full backup is due, when incremental backups are off.
+/// How often to check whether a full backup is due, when incremental backups are off. Also the longest pause after a
+/// failure.
 const FULL_CHECK_EVERY: Duration = Duration::from_secs(60);
 /// Minimum checks per `--full-every` period. A backup's time is later than the check that started it, so with one check
 /// per period every second backup would be skipped.
@@ -31,22 +32,25 @@ const SPACE_CHECK_EVERY: Duration = Duration::from_secs(5);
 pub struct Run {
     #[command(flatten)]
     store: To,
-    /// Time between incremental backups; 0 takes only full backups
-    #[arg(long, value_name = "duration", default_value = "1m", value_parser = duration)]
-    incremental_every: Duration,
+    /// Time between incremental backups, or a cron expression in UTC; 0 takes only full backups
+    #[arg(long, value_name = "duration", default_value = "1m", value_parser = Schedule::parse)]
+    incremental_every: Schedule,
     #[command(flatten)]
     policy: PolicyFlags,
     /// Write metrics to this file, for the textfile collector of Prometheus's node exporter
     #[arg(long, value_name = "path")]
     metrics_file: Option<PathBuf>,
+    /// Exit when stdin is closed, so that this process never outlives the member that has started it
+    #[arg(long, hide = true)]
+    until_stdin_closes: bool,
 }
 
 /// The schedule and retention flags.
 #[derive(Args, Debug)]
 struct PolicyFlags {
-    /// Time between full backups
-    #[arg(long, value_name = "duration", default_value = "24h", value_parser = duration)]
-    full_every: Duration,
+    /// Time between full backups, or a cron expression in UTC
+    #[arg(long, value_name = "duration", default_value = "24h", value_parser = Schedule::parse)]
+    full_every: Schedule,
     /// Number of full backups to keep, with their incremental backups; 0 keeps all
     #[arg(long, value_name = "number", default_value_t = 7)]
     keep: usize,
@@ -56,7 +60,7 @@ struct PolicyFlags {
     /// Maximum total size of the backups in --spool-dir
     #[arg(long, value_name = "bytes", value_parser = size::of_flag, default_value_t = 4 << 30)]
     spool_max_bytes: u64,
-    /// Take backups only while the single endpoint is the leader, so that this command can run on every member
+    /// Take backups only while the single endpoint is the leader, or while a directory lacks the leader's backups, so that this command can run on every member
     #[arg(long)]
     only_leader: bool,
 }
@@ -85,22 +89,24 @@ impl Run {
     pub async fn run(self, context: &mut Context) -> Result<(), Failure> {
         let target = context.target().await?;
         self.check(&target.endpoints)?;
-        let has_increments = self.increments().is_some();
-        let PolicyFlags { full_every, keep, spool_max_bytes, only_leader, .. } = self.policy;
-        let spool_dir = self.policy.spool_dir.clone();
-        let (interval, encoding) =
-            (self.increments().unwrap_or(full_every), self.store.encoding()?);
+        let PolicyFlags { keep, spool_max_bytes, only_leader, .. } = self.policy;
         let policy = Policy {
-            full_every,
-            interval,
+            full: self.policy.full_every.clone(),
+            incremental: self.increments().cloned(),
             keep,
-            spool_dir,
+            spool_dir: self.policy.spool_dir.clone(),
             spool_max_bytes,
             only_leader,
-            encoding,
+            encoding: self.store.encoding()?,
         };
-        let mut runner =
-            Runner::new(self.store.open_retrying_for(RETRY_FOR)?, &policy, has_increments)?;
+        if self.until_stdin_closes {
+            // A backup is either complete or absent, however this process ends.
+            std::thread::spawn(|| {
+                let _ = std::io::copy(&mut std::io::stdin(), &mut std::io::sink());
+                std::process::exit(0)
+            });
+        }
+        let mut runner = Runner::new(self.store.open_retrying_for(RETRY_FOR)?, &policy)?;
         let mut interrupt = Interrupt::new()?;
         tokio::select! {
             () = self.rounds(&mut runner, &target) => {}
@@ -110,7 +116,7 @@ impl Run {
     }
 
     fn check(&self, endpoints: &[String]) -> Result<(), Failure> {
-        if self.policy.full_every < Duration::from_millis(1) {
+        if self.policy.full_every.period() < Duration::from_millis(1) {
             return Err(Failure::Arguments("--full-every must be at least 1ms".to_owned()));
         }
         if self.policy.only_leader && endpoints.len() != 1 {
@@ -121,20 +127,26 @@ impl Run {
         Ok(())
     }
 
-    /// The time between incremental backups, if any fit between two full ones.
-    fn increments(&self) -> Option<Duration> {
-        Some(self.incremental_every).filter(|it| !it.is_zero() && *it < self.policy.full_every)
+    /// The schedule of incremental backups, if any fit between two full ones.
+    fn increments(&self) -> Option<&Schedule> {
+        let fits = |period: Duration| !period.is_zero() && period < self.policy.full_every.period();
+        Some(&self.incremental_every).filter(|schedule| fits(schedule.period()))
+    }
+
+    /// The time from a round that begins now to the next.
+    fn pause(&self) -> Duration {
+        let full = &self.policy.full_every;
+        let pause = match self.increments() {
+            Some(increments) => increments.pause(),
+            None => FULL_CHECK_EVERY.min(full.period() / FULL_CHECKS_MIN),
+        };
+        pause.min(full.pause())
     }
 
     async fn rounds(&self, runner: &mut Runner<'_>, target: &Target) {
-        let check_every = FULL_CHECK_EVERY.min(self.policy.full_every / FULL_CHECKS_MIN);
-        let mut ticks = interval(self.increments().unwrap_or(check_every));
-        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let mut said = None;
         loop {
-            while timeout(SPACE_CHECK_EVERY, ticks.tick()).await.is_err() {
-                runner.free_disk_space().await;
-            }
+            let (began, mut pause) = (Instant::now(), self.pause());
             let connect = async { Ok::<_, Failure>(target.open().await?.into()) };
             let round = runner.round(connect).await.map_err(|error| format!("backup: {error}"));
             let written = self.write_metrics(runner).await.map_err(|error| error.to_string());
@@ -146,7 +158,16 @@ impl Run {
                     }),
                 );
             }
+            if problem.is_some() {
+                pause = pause.min(FULL_CHECK_EVERY);
+            }
             said = problem;
+            while timeout(SPACE_CHECK_EVERY, sleep(pause.saturating_sub(began.elapsed())))
+                .await
+                .is_err()
+            {
+                runner.free_disk_space().await;
+            }
         }
     }
 

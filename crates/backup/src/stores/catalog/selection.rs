@@ -72,6 +72,25 @@ impl Selection {
         Ok(line.filter(|entry| entry.revision >= revision).collect())
     }
 
+    /// A warning if `found` is well before the requested time. A store does not record that nothing has changed, so it
+    /// cannot tell an idle cluster from one that was not backed up.
+    pub fn age_warning(&self, found: &Entry) -> Option<String> {
+        let age_ms = self.time?.saturating_sub(found.time_ms);
+        (age_ms > CLOCK_SKEW_MAX_MS).then(|| {
+            format!(
+                "the last backup before that time is {} older, from {}: whatever was written between them is not \
+                 restored",
+                duration::span(age_ms / 1000),
+                found.time()
+            )
+        })
+    }
+
+    /// Whether any flag other than `--revision` is given.
+    pub fn names_a_backup(&self) -> bool {
+        self.id.is_some() || self.time.is_some() || self.line.is_some() || self.cluster_id.is_some()
+    }
+
     /// The oldest backup of the timeline after `found`, if the requested time may fall in the part of that timeline
     /// that retention has deleted.
     fn expired_before<'a>(&self, catalog: &'a Catalog, found: &Entry) -> Option<&'a Entry> {

@@ -43,6 +43,12 @@ pub async fn is_leader(session: &Session) -> Result<bool, CallError> {
     Ok(status.header.is_some_and(|header| header.member_id == status.leader))
 }
 
+/// The last backup that any runner has reported; `None` on etcd.
+pub(super) async fn last_backup(session: &Session) -> Result<Option<BackupReport>, CallError> {
+    let details = session.ask(&DetailsRequest::ASK).await?.message.details;
+    Ok(details.and_then(|details| details.last_backup))
+}
+
 /// Tells the cluster that the store held its state `age` ago, in `entry`. Only the cluster's status depends on that, so
 /// callers treat a failure as a warning. etcd ignores the report.
 pub async fn report(

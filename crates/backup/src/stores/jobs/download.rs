@@ -4,7 +4,9 @@ use std::collections::{BTreeMap, HashSet};
 use std::ops::ControlFlow;
 use std::path::Path;
 
+use super::history;
 use super::races::{RELISTS_MAX, confirm_damage};
+use super::session::Session;
 use crate::format::increment::Trailer;
 use crate::format::read::BackupFile;
 use crate::stores::catalog::Catalog;
@@ -36,6 +38,16 @@ pub struct Download<'a> {
     pub selection: &'a Selection,
     /// Use a full backup even if its checksum is wrong.
     pub skip_hash_check: bool,
+}
+
+impl Downloaded {
+    /// Appends the cluster's history from the end of the chain up to `revision`. Returns false, and leaves the chain
+    /// unusable, if the cluster has compacted some of it.
+    pub async fn continue_to(&mut self, session: &Session, revision: i64) -> Result<bool, Error> {
+        let increments = &mut self.increments;
+        history::read(session, self.last.revision, revision, |change| change.write(increments))
+            .await
+    }
 }
 
 impl Download<'_> {
@@ -118,18 +130,16 @@ impl Download<'_> {
         Ok(leases.into_iter().map(|(id, ttl_s)| (id.0, ttl_s)).collect())
     }
 
-    pub(super) async fn chain(
-        &self,
-        catalog: &Catalog,
-        chain: &[Entry],
-    ) -> Result<Downloaded, Error> {
+    /// Downloads and verifies `chain`, which begins with its full backup.
+    pub async fn chain(&self, catalog: &Catalog, chain: &[Entry]) -> Result<Downloaded, Error> {
         let (first, rest) = chain.split_first().expect("a chain starts with a full backup");
         if first.encoding.is_encrypted() {
             self.store.manifest_to_decode(first).await?;
         }
         let bytes = chain.iter().map(|entry| entry.bytes).sum();
-        let (mut full, bar) = (TempBackupFile::new(self.directory, bytes)?, progress::bytes(bytes));
-        let mut increments = TempBackupFile::new(self.directory, 0)?;
+        let scratch = |bytes| TempBackupFile::leaving(self.store.headroom(), self.directory, bytes);
+        let (mut full, mut increments, bar) =
+            (scratch(bytes)?, scratch(0)?, progress::bytes(bytes));
         // Fetch the small incremental backups first: if one is damaged, the large full backup need not be downloaded.
         for entry in rest {
             self.store.read(entry, &mut increments, &bar).await?;

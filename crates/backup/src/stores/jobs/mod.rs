@@ -13,6 +13,7 @@ pub mod races;
 pub(crate) mod reservation;
 pub mod retention;
 pub(crate) mod runner;
+pub(crate) mod schedule;
 pub(crate) mod session;
 mod space_budget;
 pub(crate) mod space_guard;

@@ -7,6 +7,7 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use super::capture::{Capture, Captured};
+use super::schedule::Schedule;
 use super::session::Session;
 use super::space_guard::SpaceGuard;
 use super::spool::Spool;
@@ -32,20 +33,27 @@ const STOPPED_PAUSE_MAX: Duration = Duration::from_secs(600);
 
 /// The schedule and retention settings of `backup run`.
 pub struct Policy {
-    /// Time between full backups.
-    pub full_every: Duration,
-    /// Time between backups of any kind.
-    pub interval: Duration,
+    /// When full backups are due.
+    pub full: Schedule,
+    /// When incremental backups are due; `None` takes only full ones.
+    pub incremental: Option<Schedule>,
     /// Number of chains to keep; 0 keeps all.
     pub keep: usize,
     /// Directory that holds backups while the store is unavailable.
     pub spool_dir: PathBuf,
     /// Limit for the total size of the spooled backups.
     pub spool_max_bytes: u64,
-    /// Take backups only while the session's member is the leader.
+    /// Leave the backups to the leader's runner, as long as they arrive in this runner's store.
     pub only_leader: bool,
     /// How backups are compressed and encrypted, in the spool as in the store.
     pub encoding: EncodingChoice,
+}
+
+impl Policy {
+    /// Time between backups of any kind.
+    fn interval(&self) -> Duration {
+        self.incremental.as_ref().unwrap_or(&self.full).period()
+    }
 }
 
 /// The state of `backup run` that persists between rounds.
@@ -86,7 +94,7 @@ enum Attempt {
 
 impl<'a> Runner<'a> {
     /// Creates a runner and locks its spool directory.
-    pub fn new(store: Store, policy: &'a Policy, has_increments: bool) -> Result<Self, Error> {
+    pub fn new(store: Store, policy: &'a Policy) -> Result<Self, Error> {
         let spool = Spool::open(&policy.spool_dir, policy.spool_max_bytes, &store)?;
         store.create()?;
         let space = SpaceGuard::new(&store, policy.keep, spool.head().map(|head| head.entry.line));
@@ -97,7 +105,7 @@ impl<'a> Runner<'a> {
             stopped_until: None,
             needs_new_chain: false,
             policy,
-            has_increments,
+            has_increments: policy.incremental.is_some(),
             store_encoding: None,
             is_idle: false,
             is_store_unavailable: false,
@@ -126,13 +134,12 @@ impl<'a> Runner<'a> {
         // Reconnect every round: certificates may have been renewed or authentication enabled.
         let session = connect.await?;
         self.space.observe(&session).await;
-        let is_idle =
-            self.policy.only_leader && !cluster::is_leader(&session).await.map_err(Error::from)?;
+        let is_idle = self.policy.only_leader && self.may_idle(&session).await?;
         if is_idle != std::mem::replace(&mut self.is_idle, is_idle) {
             note(if is_idle {
                 "the member is not the leader: idle"
             } else {
-                "the member is the leader: taking backups"
+                "the member is the leader, or the leader's backups are not in this store: taking backups"
             });
         }
         let outcome = if is_idle {
@@ -140,8 +147,24 @@ impl<'a> Runner<'a> {
         } else {
             self.back_up_if_it_fits(&session).await
         };
-        self.space.report(&session, self.stopped_until.is_some(), Some(self.policy.interval)).await;
+        self.space
+            .report(&session, self.stopped_until.is_some(), Some(self.policy.interval()))
+            .await;
         Ok(outcome?)
+    }
+
+    /// Whether another runner serves this store. A directory may exist on each host without being shared: it would
+    /// then lack all that is written while other members lead, and a restore from it would silently be too old.
+    async fn may_idle(&self, session: &Session) -> Result<bool, Error> {
+        if cluster::is_leader(session).await? {
+            return Ok(false);
+        } else if self.store.directory().is_none() {
+            return Ok(true);
+        }
+        // Read before the listing: a backup is reported only once it is stored.
+        let Some(reported) = cluster::last_backup(session).await? else { return Ok(true) };
+        let Ok(catalog) = self.store.catalog().await else { return Ok(true) };
+        Ok(catalog.newest_of(reported.cluster).is_some_and(|own| own.revision >= reported.revision))
     }
 
     /// Deletes old chains if the disk is about to fill. Cheap otherwise, and needs no cluster: call it between rounds.
@@ -280,7 +303,7 @@ impl<'a> Runner<'a> {
                 Duration::from_millis(now_ms().abs_diff(head.entry.time_ms))
             };
             // The next round reports again.
-            let _ = cluster::report(session, &head.entry, age, Some(self.policy.interval)).await;
+            let _ = cluster::report(session, &head.entry, age, Some(self.policy.interval())).await;
         }
         Ok(Attempt::Done)
     }
@@ -317,7 +340,7 @@ impl<'a> Runner<'a> {
         if !self.is_store_unavailable && (must_retake || self.needs_new_chain) {
             return Duration::ZERO;
         }
-        self.policy.full_every
+        self.policy.full.due_age()
     }
 
     /// Returns the backup to continue from, and the number for a new timeline.

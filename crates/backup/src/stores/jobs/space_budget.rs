@@ -11,6 +11,9 @@ use crate::stores::location::disk::{Disk, Headroom};
 const GROWTH_BYTES_MAX: u64 = 1 << 30;
 const GROWTH_DIVISOR: u64 = 4;
 
+/// A disk that has other uses keeps this fraction free. A kubelet evicts pods when 15% of its node's disk is left.
+const SHARED_DIVISOR: u64 = 5;
+
 /// Deleting or stopping backups that take less than this fraction of the reserve would not help the member.
 const NEGLIGIBLE_DIVISOR: u64 = 100;
 
@@ -79,7 +82,8 @@ impl SpaceBudget {
         let other_files_bytes = self.disk.total_bytes.saturating_sub(self.capacity_bytes());
         let second_database_bytes = other_files_bytes.min(self.database_bytes / 2 * 3);
         let for_member = self.growth_bytes() + second_database_bytes;
-        for_member.max(self.next_full_bytes())
+        let for_others = other_files_bytes.min(self.disk.total_bytes / SHARED_DIVISOR);
+        for_member.max(for_others).max(self.next_full_bytes())
     }
 
     /// The part of the reserve that does not depend on the database.
@@ -181,7 +185,7 @@ mod tests {
 
     const MIB: u64 = 1 << 20;
 
-    /// A disk of 20,000 MiB and a database of 1,000 MiB, with one chain whose full backup has up to 500 MiB.
+    /// A disk of 12,000 MiB and a database of 1,000 MiB, with one chain whose full backup has up to 500 MiB.
     fn budget(free_mib: u64, chain_mib: u64) -> SpaceBudget {
         let bytes = chain_mib * MIB;
         let usage = StoreUsage {
@@ -193,16 +197,25 @@ mod tests {
             chains: 1,
             has_lost_chains: true,
         };
-        let disk = Disk { total_bytes: 20_000 * MIB, free_bytes: free_mib * MIB };
+        let disk = Disk { total_bytes: 12_000 * MIB, free_bytes: free_mib * MIB };
         SpaceBudget { disk, headroom: Headroom::Automatic, database_bytes: 1000 * MIB, usage }
     }
 
     #[test]
     fn reserve_covers_a_second_database_only_where_a_member_can_be() {
-        assert_eq!(budget(2000, 9000).excess_bytes(), 524 * MIB);
-        assert_eq!(budget(2000, 18_000).reserve_bytes(), 1256 * MIB);
+        assert_eq!(budget(2000, 6000).excess_bytes(), 524 * MIB);
+        assert_eq!(budget(2000, 10_000).reserve_bytes(), 1256 * MIB);
         assert_eq!(SpaceBudget { headroom: Headroom::NONE, ..budget(0, 9000) }.excess_bytes(), 0);
         assert_eq!(budget(0, 20).excess_bytes(), 0, "deleting 20 MiB would not help");
+    }
+
+    #[test]
+    fn a_disk_with_other_uses_keeps_a_fifth_free() {
+        let reserve_mib = |free_mib: u64| {
+            let disk = Disk { total_bytes: 100_000 * MIB, free_bytes: free_mib * MIB };
+            SpaceBudget { disk, ..budget(0, 10_000) }.reserve_bytes() / MIB
+        };
+        assert_eq!([40_000, 88_000].map(reserve_mib), [20_000, 2524]);
     }
 
     #[test]
@@ -217,8 +230,8 @@ mod tests {
 
     #[test]
     fn chain_ends_at_half_of_the_space_if_a_full_backup_fits_and_helps() {
-        assert!(!budget(8000, 5000).is_chain_too_large());
-        assert!(budget(7000, 5000).is_chain_too_large());
+        assert!(!budget(6000, 3000).is_chain_too_large());
+        assert!(budget(5000, 3000).is_chain_too_large());
         assert!(!budget(1000, 5000).is_chain_too_large());
         assert!(!budget(2000, 900).is_chain_too_large());
     }

@@ -5,19 +5,13 @@
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
+pub use linux::disk::Disk;
+
 use crate::stores::error::{Error, SpaceShortage};
 
 /// The floor is a sixteenth of the disk, up to this size. A member refuses writes below at most 192 MiB.
 const FLOOR_BYTES_MAX: u64 = 256 << 20;
 const FLOOR_DIVISOR: u64 = 16;
-
-/// The size and the free space of a file system.
-#[derive(Clone, Copy, Debug)]
-pub struct Disk {
-    pub total_bytes: u64,
-    /// Without the blocks that only root may use.
-    pub free_bytes: u64,
-}
 
 /// How much disk space backups leave free.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -26,18 +20,6 @@ pub enum Headroom {
     Automatic,
     /// The value of `--min-free-bytes`.
     Bytes(u64),
-}
-
-impl Disk {
-    /// The disk of `directory`; `None` if the directory is missing, or its file system reports no size.
-    pub fn of(directory: &Path) -> Option<Self> {
-        let found = rustix::fs::statvfs(directory).ok()?;
-        if found.f_blocks == 0 {
-            return None;
-        }
-        let bytes = |blocks: u64| blocks.saturating_mul(found.f_frsize);
-        Some(Self { total_bytes: bytes(found.f_blocks), free_bytes: bytes(found.f_bavail) })
-    }
 }
 
 impl Headroom {

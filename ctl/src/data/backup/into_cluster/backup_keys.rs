@@ -24,8 +24,8 @@ pub struct BackupKeys<'a> {
 /// The keys under the prefix that one revision deleted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Deletion {
-    revision: i64,
-    key_count: u64,
+    pub revision: i64,
+    pub key_count: u64,
 }
 
 impl<'a> BackupKeys<'a> {

@@ -16,6 +16,9 @@ pub struct IntoClusterFlags {
     /// Write the keys under --prefix into the running cluster at --endpoints instead of creating a data directory
     #[arg(long)]
     into_cluster: bool,
+    /// As --into-cluster, with the keys from just before the last deletion under --prefix, or from --revision; also uses the cluster's history since the last backup
+    #[arg(long)]
+    undo: bool,
     /// With --into-cluster: restore the keys with this prefix; an empty prefix selects all keys
     #[arg(long, value_name = "prefix")]
     prefix: Option<OsString>,
@@ -53,6 +56,8 @@ pub enum ExpiredLeases {
 /// The checked flags.
 #[derive(Debug)]
 pub struct Options {
+    /// `--undo`.
+    pub is_undo: bool,
     /// Empty for all keys.
     pub prefix: Bytes,
     /// `--overwrite`.
@@ -73,14 +78,16 @@ impl IntoClusterFlags {
     /// Returns `None` without `--into-cluster`. The other flags are then an error: ignoring `--prefix` or `--dry-run`
     /// would restore more than was asked for.
     pub fn options(&self) -> Result<Option<Options>, Failure> {
-        if !self.into_cluster {
+        if !self.into_cluster && !self.undo {
             return match self.first_given() {
                 Some(flag) => Err(wrong(format!("{flag} requires --into-cluster"))),
                 None => Ok(None),
             };
         }
-        let missing = || wrong("--into-cluster requires --prefix; --prefix '' selects all keys");
+        let flag = if self.undo { "--undo" } else { "--into-cluster" };
+        let missing = || wrong(format!("{flag} requires --prefix; --prefix '' selects all keys"));
         Ok(Some(Options {
+            is_undo: self.undo,
             prefix: bytes(self.prefix.clone().ok_or_else(missing)?),
             may_overwrite: self.overwrite,
             expired_leases: self.expired_leases.unwrap_or(ExpiredLeases::Skip),

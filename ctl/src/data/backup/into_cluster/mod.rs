@@ -9,13 +9,15 @@ mod flags;
 mod key_list;
 mod plan;
 mod report;
+mod undo;
 mod writer;
 
 use api::etcdserverpb::RangeRequest;
-use backup::stores::{Download, Downloaded, Entry, Error};
+use backup::stores::{Catalog, Download, Downloaded, Entry, Error};
 use backup::{BackupFile, KeyHistory, PointInTime, progress};
 use bytes::Bytes;
 use client::details::DetailsRequest;
+use json_types::quoratectl::Loss;
 use lineage::{Ancestry, Relation};
 
 pub use flags::{IntoClusterFlags, Options};
@@ -44,24 +46,23 @@ struct ClusterState {
 pub async fn run(
     options: &Options,
     download: &Download<'_>,
+    revision: Option<i64>,
     context: &mut Context,
 ) -> Result<(), Failure> {
-    let session = context.session().await?;
+    let target = context.target().await?;
+    let session = target.open().await?;
     // A wrong endpoint, user or cluster is reported before the download, which may be long.
-    let cluster_id = ClusterState::read(&session, &options.prefix).await?.id;
+    let cluster = ClusterState::read(&session, &options.prefix).await?;
     let catalog = download.store.catalog().await?;
-    let expected = download.selection.candidates(&catalog).ok().map(|all| all[0].line);
-    if let Some(line) = expected {
-        let origin = download.store.lineage_of(&catalog, line).await?;
-        check_origin(&session, options, cluster_id, &origin).await?;
-    }
-    let (wanted, Downloaded { last, mut full, mut increments }) = download.best(&catalog).await?;
-    if expected != Some(last.line) {
-        let origin = download.store.lineage_of(&catalog, last.line).await?;
-        check_origin(&session, options, cluster_id, &origin).await?;
-    }
-    let lost = report_loss(&last, &wanted);
-    let revision = download.selection.revision.unwrap_or(last.revision);
+    let (revision, Downloaded { last, mut full, mut increments }, lost) = if options.is_undo {
+        let history = target.open().await?.into();
+        let (revision, chain) =
+            undo::fetch(&history, download, &catalog, (options, revision), &cluster).await?;
+        (revision, chain, None)
+    } else {
+        let (chain, lost) = fetch(&session, download, &catalog, options, cluster.id).await?;
+        (revision.unwrap_or(chain.last.revision), chain, lost)
+    };
     let (_, earlier_leases) = download.earlier_leases(&catalog, &last).await.unwrap_or_default();
     let increments = increments.path().map_err(Error::from)?;
     let point = PointInTime { increments, revision, earlier_leases, id: last.id };
@@ -84,6 +85,29 @@ pub async fn run(
         plan: &plan,
     };
     apply(&session, &keys, &report, context).await
+}
+
+/// Downloads the selected backup, or the nearest intact one.
+async fn fetch(
+    session: &Session,
+    download: &Download<'_>,
+    catalog: &Catalog,
+    options: &Options,
+    cluster_id: u64,
+) -> Result<(Downloaded, Option<Loss>), Failure> {
+    let expected = download.selection.candidates(catalog).ok().map(|all| all[0].line);
+    if let Some(line) = expected {
+        let origin = download.store.lineage_of(catalog, line).await?;
+        check_origin(session, options, cluster_id, &origin).await?;
+    }
+    let (wanted, chain) = download.best(catalog).await?;
+    if expected != Some(chain.last.line) {
+        let origin = download.store.lineage_of(catalog, chain.last.line).await?;
+        check_origin(session, options, cluster_id, &origin).await?;
+    }
+    download.selection.age_warning(&wanted).iter().for_each(|warning| warn(warning));
+    let lost = report_loss(&chain.last, &wanted);
+    Ok((chain, lost))
 }
 
 /// Prints the plan, carries it out if it is confirmed, and prints the outcome.
