@@ -23,10 +23,13 @@ pub struct AuditConfig {
 /// `None` if the audit log is disabled.
 pub(super) fn audit(get: &FlagReader<'_>) -> Result<Option<AuditConfig>, ConfigError> {
     let flag = "audit-log";
-    let word = get.text(flag)?;
+    let (word, rotation_flag) = (get.text(flag)?, "audit-log-rotation-config-json");
     let config = AuditConfig {
         output: log::output(&word),
-        rotation: log::rotation_of(get, "audit-log-rotation-config-json")?,
+        rotation: LogRotation {
+            fits_disk: !get.settings.is_given(rotation_flag),
+            ..log::rotation_of(get, rotation_flag)?
+        },
         includes_reads: get.bool("audit-log-reads")?,
         prefixes: get.list("audit-log-prefixes")?,
         users: get.list("audit-log-users")?,

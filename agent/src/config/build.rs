@@ -114,6 +114,7 @@ pub(super) fn build(
         watch_progress_interval: get.positive_duration("watch-progress-notify-interval")?,
         log: log::log(&get)?,
         audit: super::audit::audit(&get)?,
+        backups: super::backups::backups(&get)?,
         warnings: [settings.warnings.clone(), warnings, get.warnings.take()].concat(),
     })
 }
@@ -289,7 +290,13 @@ fn tuning(get: &FlagReader<'_>, read_file: ReadFile<'_>) -> Result<Tuning, Confi
     let batch_rows = get.size("backend-batch-limit")?;
     let memory_bytes = linux::memory::available_bytes(read_file).unwrap_or(UNKNOWN_MEMORY_BYTES);
     let value_cache_bytes = match get.count("value-cache-bytes")? {
-        0 => Buffer::ValueCache.bytes_under(memory_bytes),
+        0 if get.text("backup-to")?.is_empty() => Buffer::ValueCache.bytes_under(memory_bytes),
+        0 => {
+            let cache_bytes = Buffer::ValueCache.bytes_under(memory_bytes);
+            let rest_bytes =
+                cache_bytes.saturating_sub(Buffer::BackupRunner.bytes_under(memory_bytes));
+            rest_bytes.max(cache_bytes / 4)
+        }
         bytes => bytes,
     };
     Ok(Tuning {

@@ -115,6 +115,7 @@ pub(super) fn rotation_of(get: &FlagReader<'_>, flag: &str) -> Result<LogRotatio
         days_max: some(json.maxage),
         files_max: some(json.maxbackups).map(|files| usize::try_from(files).unwrap_or(usize::MAX)),
         compress: json.compress,
+        fits_disk: false,
     })
 }
 

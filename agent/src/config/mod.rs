@@ -9,6 +9,7 @@
 
 mod audit;
 mod auth;
+mod backups;
 mod bitnami;
 mod boot;
 mod bootstrap;
@@ -45,6 +46,7 @@ use std::path::Path;
 
 pub use self::audit::AuditConfig;
 pub use self::auth::{AuthSettings, JwtSettings, RootPassword, TokenSettings};
+pub use self::backups::BackupConfig;
 pub use self::bitnami::{IMAGE_CONFIG_FILE, ROOT_PASSWORD};
 pub use self::boot::{Boot, StoreAccess, WitnessLocation};
 pub use self::bootstrap::MemberListError;

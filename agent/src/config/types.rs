@@ -86,6 +86,8 @@ pub struct Config {
     pub log: LogConfig,
     /// `None` if the audit log is disabled.
     pub audit: Option<super::AuditConfig>,
+    /// `None` unless the member schedules its own backups.
+    pub backups: Option<super::BackupConfig>,
     /// Warnings about settings that were accepted but have no effect; logged once logging is set up.
     pub warnings: Vec<String>,
 }
@@ -344,6 +346,8 @@ pub struct LogRotation {
     pub files_max: Option<usize>,
     /// Compress old files with gzip.
     pub compress: bool,
+    /// Keep less than the other fields allow, where the disk is small or fills.
+    pub fits_disk: bool,
 }
 
 /// Importance of a line. etcd's `dpanic`, `panic` and `fatal` are [`LogLevel::Error`]: no line

@@ -143,8 +143,13 @@ mod tests {
     fn files_stay_private_across_rotation() {
         let directory = tempfile::tempdir().unwrap();
         let output = LogOutput::File(directory.path().join("audit.log"));
-        let rotation =
-            LogRotation { file_bytes_max: 4, days_max: None, files_max: None, compress: false };
+        let rotation = LogRotation {
+            file_bytes_max: 4,
+            days_max: None,
+            files_max: None,
+            compress: false,
+            fits_disk: false,
+        };
         let log = BatchedLog::open(&output, rotation, |_| Vec::new()).unwrap();
         for line in [b"one\n", b"two\n"] {
             log.push(line);

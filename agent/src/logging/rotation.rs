@@ -10,10 +10,11 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
-use std::time::{Duration, SystemTime};
+use std::time::{Duration, Instant, SystemTime};
 
 use flate2::Compression;
 use flate2::write::GzEncoder;
+use linux::disk::Disk;
 use parking_lot::Mutex;
 
 use super::format;
@@ -28,12 +29,24 @@ const OLD_FILES_MAX: usize = 10_000;
 
 const DAY: Duration = Duration::from_secs(86_400);
 
+/// With [`LogRotation::fits_disk`], all files together take at most this fraction of their disk.
+const DISK_DIVISOR: u64 = 16;
+
+/// With [`LogRotation::fits_disk`], old files are deleted while less than a quarter of the disk, up to this size, is
+/// free. Backups leave more than that, so they give way first.
+const FREE_BYTES_MIN: u64 = 1 << 30;
+const FREE_DIVISOR: u64 = 4;
+
+/// How often a file that is being written checks the free space.
+const DISK_CHECK_EVERY: Duration = Duration::from_secs(5);
+
 /// The file being written.
 pub(super) struct RotatingFile {
     names: LogFileNames,
     file: File,
     bytes: u64,
     rotation: LogRotation,
+    disk_checked: Instant,
     /// Set while the cleanup thread runs.
     tidying: Arc<AtomicBool>,
     sink_error: Arc<Mutex<CleanupError>>,
@@ -67,12 +80,17 @@ impl CleanupError {
 
 impl RotatingFile {
     /// Opens the file, which may hold something already, and tidies up what an earlier process left.
-    pub(super) fn open(path: &Path, rotation: LogRotation) -> io::Result<Self> {
+    pub(super) fn open(path: &Path, mut rotation: LogRotation) -> io::Result<Self> {
         let names = LogFileNames::of(path);
         let file = append_to(path)?;
         let bytes = file.metadata()?.len();
-        let (tidying, sink_error) = Default::default();
-        let this = Self { names, file, bytes, rotation, tidying, sink_error };
+        if let Some(disk) = names.disk(&rotation) {
+            let files = rotation.files_max.unwrap_or(0) as u64 + 1;
+            let share_bytes = (disk.total_bytes / DISK_DIVISOR / files).max(1);
+            rotation.file_bytes_max = rotation.file_bytes_max.min(share_bytes);
+        }
+        let ((tidying, sink_error), disk_checked) = (Default::default(), Instant::now());
+        let this = Self { names, file, bytes, rotation, disk_checked, tidying, sink_error };
         this.clean_up();
         Ok(this)
     }
@@ -110,6 +128,12 @@ impl Sink for RotatingFile {
         let more = line.text.len() as u64;
         if self.bytes > 0 && self.bytes + more > self.rotation.file_bytes_max {
             self.rotate()?;
+        }
+        if self.rotation.fits_disk && self.disk_checked.elapsed() > DISK_CHECK_EVERY {
+            self.disk_checked = Instant::now();
+            if self.names.is_disk_filling(&self.rotation) {
+                self.clean_up();
+            }
         }
         self.file.write_all(line.text)?;
         self.bytes += more;
@@ -189,6 +213,17 @@ impl LogFileNames {
         Ok(found)
     }
 
+    /// The files' disk, if `rotation` depends on it.
+    fn disk(&self, rotation: &LogRotation) -> Option<Disk> {
+        rotation.fits_disk.then(|| Disk::of(&self.directory)).flatten()
+    }
+
+    fn is_disk_filling(&self, rotation: &LogRotation) -> bool {
+        self.disk(rotation).is_some_and(|disk| {
+            disk.free_bytes < FREE_BYTES_MIN.min(disk.total_bytes / FREE_DIVISOR)
+        })
+    }
+
     /// Compresses and deletes rotated files. Continues after a failure, and returns the first error.
     fn clean_up(&self, rotation: &LogRotation, now: SystemTime) -> io::Result<()> {
         let mut outcome = Ok(());
@@ -206,6 +241,12 @@ impl LogFileNames {
                 Ok(())
             };
             outcome = outcome.and(done.map_err(|error| about(&path, &error)));
+        }
+        for (_, path) in self.old_files()?.into_iter().rev() {
+            if !self.is_disk_filling(rotation) {
+                break;
+            }
+            outcome = outcome.and(fs::remove_file(&path).map_err(|error| about(&path, &error)));
         }
         outcome
     }
@@ -244,15 +285,19 @@ fn stamp(time: SystemTime) -> String {
 #[cfg(test)]
 mod tests {
     use std::io::Read;
-    use std::time::Instant;
 
     use flate2::read::GzDecoder;
     use tracing::Level;
 
     use super::*;
 
-    const ALL: LogRotation =
-        LogRotation { file_bytes_max: 10, days_max: None, files_max: None, compress: false };
+    const ALL: LogRotation = LogRotation {
+        file_bytes_max: 10,
+        days_max: None,
+        files_max: None,
+        compress: false,
+        fits_disk: false,
+    };
 
     fn line(text: &str) -> Line<'_> {
         Line { level: Level::INFO, text: text.as_bytes() }

@@ -110,8 +110,13 @@ impl Sink for FailingSink {
 fn rotation_creates_the_log_directory_and_never_fails_a_start() {
     let directory = tempfile::tempdir().unwrap();
     let rotated = |path: &std::path::Path| {
-        let rotation =
-            LogRotation { file_bytes_max: 1000, days_max: None, files_max: None, compress: false };
+        let rotation = LogRotation {
+            file_bytes_max: 1000,
+            days_max: None,
+            files_max: None,
+            compress: false,
+            fits_disk: false,
+        };
         LogConfig { rotation: Some(rotation), ..to_file(path, LogLevel::Info) }
     };
     let path = directory.path().join("logs/etcd/log");

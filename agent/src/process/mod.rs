@@ -2,6 +2,7 @@
 
 pub mod allocator;
 pub(crate) mod mlock;
+pub(crate) mod quoratectl;
 pub(crate) mod signals;
 pub(crate) mod systemd;
 pub mod user;

@@ -91,6 +91,7 @@ fn may_need_root(config: &Config) -> Option<&'static str> {
         (config.log.outputs.iter().any(|it| matches!(it, LogOutput::File(_))), "a log file"),
         (config.join.as_ref().is_some_and(|join| join.file.is_some()), "--join-seeds-file"),
         (matches!(boot.witness, Some(WitnessLocation::File(_))), "--witness"),
+        (config.backups.is_some(), "--backup-to"),
         (boot.restore_from.is_some(), "--restore-from"),
         (boot.restore_file.is_some(), "--restore-file"),
         (boot.initial_backup.is_some(), "--initial-backup"),

@@ -208,7 +208,10 @@ async fn single_member_reports_its_full_status() {
         "version": env!("CARGO_PKG_VERSION"),
         "impairments": [],
     });
-    assert_eq!(status["findings"], json!([]));
+    assert_eq!(
+        (&status["findings"][0]["kind"], status["findings"].get(1)),
+        (&json!("no_backup"), None)
+    );
     assert_eq!(status["members"], json!([expected]));
     member.running.stop().await;
     let status = socket.get("/v1/status").await;
@@ -353,8 +356,8 @@ async fn nospace_advice_names_the_largest_prefixes_except_on_the_status_page() {
     assert_eq!(json!(names), json!([[r"/huge\x0a/", false], ["/old/", true], ["/big/", false]]));
     let advice = status["advice"][0].as_str().expect("advice");
     assert_eq!(
-        status["findings"],
-        json!([{"kind": "no_space", "member": null, "message": advice}])
+        status["findings"][0],
+        json!({"kind": "no_space", "member": null, "message": advice})
     );
     assert!(advice.contains(r"largest prefixes are /huge\x0a/ (900"), "{advice}");
     let page = member.http(Method::GET, "/status/").await.2;

@@ -20,7 +20,7 @@ async fn status_page_has_the_same_ports_and_access_as_metrics() {
     assert!(
         headers["content-security-policy"].to_str().expect("text").contains("default-src 'none'")
     );
-    assert!(page.contains("<h2>Healthy</h2>"), "{page}");
+    assert!(page.contains("<h2>Healthy, with warnings</h2>"), "{page}");
 
     for (asked, location) in
         [("/status", "/status/"), ("/status?live", "/status/?live"), ("//status/", "/status/")]
@@ -41,7 +41,7 @@ async fn status_page_has_the_same_ports_and_access_as_metrics() {
 
     member.address = member.running.addresses()[1];
     let (status, _, page) = member.http(Method::GET, "/status/").await;
-    assert!(status == 200 && page.contains("<h2>Healthy</h2>"), "{page}");
+    assert!(status == 200 && page.contains("<h2>Healthy, with warnings</h2>"), "{page}");
     member.running.stop().await;
 }
 

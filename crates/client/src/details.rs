@@ -151,11 +151,9 @@ impl BackupReport {
         late_after_s(self.interval_s)
     }
 
-    /// Advice if scheduled backups have stopped. One backup without a schedule promises no further ones.
-    pub fn advice(&self) -> Option<&'static str> {
-        (self.interval_s > 0 && i64::from(self.age_s) > self.late_after_s()).then_some(
-            "the scheduled backup is late: check that quoratectl backup run is running, and read its log",
-        )
+    /// Whether the next backup is overdue.
+    pub fn is_late(&self) -> bool {
+        i64::from(self.age_s) > self.late_after_s()
     }
 }
 

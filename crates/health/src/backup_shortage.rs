@@ -1,4 +1,4 @@
-//! What a lack of disk space does to backups.
+//! What is wrong with a cluster's backups.
 
 use serde::{Deserialize, Serialize};
 
@@ -33,5 +33,28 @@ impl BackupShortage {
             "backups through member {member} {effect} for lack of disk space: free or add space for the backup \
              store and the spool, delete the folders of old timelines, or back up to another disk or a bucket"
         )
+    }
+}
+
+/// Why a cluster has no recent backup.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum MissingBackup {
+    /// No backup was reported since the cluster was bootstrapped, restored or recovered.
+    Never,
+    /// The backup after the last one is overdue.
+    Late,
+}
+
+impl MissingBackup {
+    /// One line with the remedy.
+    pub fn advice(self) -> &'static str {
+        match self {
+            Self::Never => {
+                "the cluster has no backup: if backups are scheduled, read their log; otherwise run quoratectl backup run"
+            }
+            Self::Late => {
+                "the next backup is late: if backups are scheduled, read their log; otherwise run quoratectl backup run"
+            }
+        }
     }
 }

@@ -1,8 +1,8 @@
 //! Facts for each kind of finding, with which a front end tests that it shows them all.
 
 use crate::{
-    BackupShortage, ClusterSize, Facts, FindingKind, Impairment, LargeIndex, LimitCounts, Progress,
-    Quorum, QuotaUsage, Validity,
+    BackupShortage, ClusterSize, Facts, FindingKind, Impairment, LargeIndex, LimitCounts,
+    MissingBackup, OpenPorts, Progress, Quorum, QuotaUsage, Validity,
 };
 
 impl<M> Facts<M> {
@@ -53,6 +53,10 @@ impl<M> Facts<M> {
                 facts.certificates.push((member, Validity { not_before_s: None, not_after_s: 0 }));
             }
             FindingKind::Limit => facts.limits.push((member, LimitCounts { exceeded: 1, near: 2 })),
+            FindingKind::OpenPort => {
+                facts.open_ports.push((member, OpenPorts { client: true, peer: true }))
+            }
+            FindingKind::NoBackup => facts.missing_backup = Some(MissingBackup::Never),
             FindingKind::Promotable => {
                 facts.progress.push((member, Progress { entries_behind: 0, is_learner: true }));
             }

@@ -1,6 +1,6 @@
 //! What a front end has observed, and the thresholds that apply to single observations.
 
-use crate::{BackupShortage, Impairment, LargeIndex, LimitCounts};
+use crate::{BackupShortage, Impairment, LargeIndex, LimitCounts, MissingBackup, OpenPorts};
 
 /// How many raft entries a member may lag. etcd rejects writes when its applied index is this far behind its commit
 /// index.
@@ -56,6 +56,10 @@ pub struct Facts<M> {
     pub certificates: Vec<(M, Validity)>,
     /// For each member that reported them, the limits that need attention.
     pub limits: Vec<(M, LimitCounts)>,
+    /// For each member that reported them, the ports that ask for no credentials.
+    pub open_ports: Vec<(M, OpenPorts)>,
+    /// Set if the cluster is known to have no recent backup.
+    pub missing_backup: Option<MissingBackup>,
     /// Seconds since the Unix epoch. Used only for `certificates`.
     pub now_s: i64,
 }
@@ -143,6 +147,8 @@ impl<M> Default for Facts<M> {
             progress: Vec::new(),
             certificates: Vec::new(),
             limits: Vec::new(),
+            open_ports: Vec::new(),
+            missing_backup: None,
             now_s: 0,
         }
     }

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     BackupShortage, ClusterSize, Expiry, Facts, FindingKind, Impairment, LargeIndex, LimitCounts,
-    Quorum, QuotaUsage,
+    MissingBackup, OpenPorts, Quorum, QuotaUsage,
 };
 
 /// A problem that an operator should know of. The variants are ordered worst first.
@@ -66,6 +66,10 @@ pub enum Finding<M> {
     Limit(M, LimitCounts),
     /// The learner has caught up, and the cluster can commit its promotion.
     Promotable(M),
+    /// Anyone on the network can use these ports of the member. Only a warning, because a firewall may protect them.
+    OpenPort(M, OpenPorts),
+    /// The cluster has no recent backup.
+    NoBackup(MissingBackup),
 }
 
 /// The overall health of a cluster, as the field `health` of `quorate admin status` has it.
@@ -140,6 +144,11 @@ pub fn findings<M: Clone + PartialEq>(mut facts: Facts<M>) -> Vec<Finding<M>> {
             }
         }
     }
+    facts.open_ports.retain(|(_, ports)| !ports.is_empty());
+    found.extend(
+        facts.open_ports.into_iter().map(|(member, ports)| Finding::OpenPort(member, ports)),
+    );
+    found.extend(facts.missing_backup.map(Finding::NoBackup));
     found
 }
 
@@ -187,6 +196,8 @@ impl<M> Finding<M> {
             Self::Certificate { .. } => FindingKind::Certificate,
             Self::Limit(..) => FindingKind::Limit,
             Self::Promotable(_) => FindingKind::Promotable,
+            Self::OpenPort(..) => FindingKind::OpenPort,
+            Self::NoBackup(_) => FindingKind::NoBackup,
         }
     }
 
@@ -200,6 +211,7 @@ impl<M> Finding<M> {
             | Self::ClusterCorrupt
             | Self::NoSpace { .. }
             | Self::HistoryShortened
+            | Self::NoBackup(_)
             | Self::LocalCondition(_)
             | Self::WrongSize(_) => &[],
             Self::Corrupt(members)
@@ -213,6 +225,7 @@ impl<M> Finding<M> {
             | Self::MemoryLow(member, _)
             | Self::Certificate { member, .. }
             | Self::Limit(member, _)
+            | Self::OpenPort(member, _)
             | Self::Promotable(member) => std::slice::from_ref(member),
         }
     }

@@ -60,6 +60,8 @@ kinds! {
     Certificate = "certificate", Healthy;
     Limit = "limit", Healthy;
     Promotable = "promotable", Healthy;
+    OpenPort = "open_port", Healthy;
+    NoBackup = "no_backup", Healthy;
 }
 
 impl FindingKind {

@@ -16,19 +16,21 @@ mod impairment;
 mod kind;
 mod large_index;
 mod limit_counts;
+mod open_ports;
 mod stop;
 #[cfg(test)]
 mod tests;
 mod voter_set;
 mod window;
 
-pub use backup_shortage::BackupShortage;
+pub use backup_shortage::{BackupShortage, MissingBackup};
 pub use facts::{ClusterSize, Expiry, Facts, Progress, Quorum, QuotaUsage, Validity};
 pub use findings::{Finding, Verdict, findings};
 pub use impairment::Impairment;
 pub use kind::FindingKind;
 pub use large_index::LargeIndex;
 pub use limit_counts::LimitCounts;
+pub use open_ports::OpenPorts;
 pub use stop::{StopVerdict, VoterState, may_stop};
 pub use voter_set::{VoterSet, quorum_size};
 pub use window::{PREVIOUS_RELEASE, is_outdated};

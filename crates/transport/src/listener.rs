@@ -118,6 +118,8 @@ pub struct Acceptor<S> {
     refusals: Arc<Mutex<Refusals>>,
     threads: Arc<ConnectionThreads>,
     stop: watch::Receiver<bool>,
+    /// See [`Self::for_user`].
+    user: Option<Arc<str>>,
 }
 
 impl<S: Service> Acceptor<S> {
@@ -139,7 +141,15 @@ impl<S: Service> Acceptor<S> {
             refusals: Arc::default(),
             threads,
             stop,
+            user: None,
         }
+    }
+
+    /// Makes every connection that of `user`, as a client certificate would. Only for a socket whose file mode
+    /// admits nobody else.
+    #[must_use]
+    pub fn for_user(self, user: &str) -> Self {
+        Self { user: Some(user.into()), ..self }
     }
 
     /// Accepts until told to stop.
@@ -245,6 +255,7 @@ impl<S: Service> Acceptor<S> {
             let turn = self.service.turn();
             Box::pin(steering.withhold_settings(turn, stream.read_until_request())).await;
         }
+        let common_name = self.user.or(common_name);
         let connection = Connection { common_name, is_secure, address, steering: steering.clone() };
         let rejections = self.rejections.of_client(connection.address);
         let handler = Handler { service: self.service, port, connection: Arc::new(connection) };

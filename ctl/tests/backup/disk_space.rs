@@ -97,7 +97,7 @@ pub async fn disk_space_limits_the_spool(server: Server) {
     fixture.assert_restorable().await;
 }
 
-/// As the chart's CronJobs run, each time through any member.
+/// As a cron job would run, each time through any member.
 pub async fn disk_space_limits_single_backups(server: Server) {
     let (fixture, _disk) = with_small_disk(&server, 2).await;
     overwrite(&fixture, 0);

@@ -72,6 +72,7 @@ pub fn add(suite: &mut Suite) {
     cases!(
         suite.on_each(),
         into_cluster::into_cluster_undoes_a_deletion_after_showing_it,
+        into_cluster::undo_finds_the_last_deletion_in_the_cluster_or_in_an_older_chain,
         into_cluster::into_cluster_revives_no_expired_lease_unasked,
         into_cluster::into_cluster_adapts_to_the_request_limits,
         into_cluster::into_cluster_continues_after_a_denied_write
@@ -115,6 +116,8 @@ pub fn add(suite: &mut Suite) {
         schedule::two_runners_do_no_harm,
         schedule::equal_periods_give_only_full_backups,
         schedule::backups_follow_the_leader,
+        schedule::a_directory_that_is_not_shared_gets_its_own_backups,
+        schedule::a_member_takes_its_own_backups,
         schedule::a_full_spool_loses_nothing
     );
     cases!(suite.on_ours(s3::missing()), s3::a_bucket_that_is_away_loses_nothing);

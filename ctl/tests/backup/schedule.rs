@@ -57,6 +57,50 @@ pub async fn backups_follow_the_leader(server: Server) {
     fixture.assert_restorable().await;
 }
 
+pub async fn a_directory_that_is_not_shared_gets_its_own_backups(server: Server) {
+    let mut fixture = Fixture::of(Cluster::start_steady(&server, ClusterConfig::of(2)).await);
+    let leader = fixture.cluster.leader().await;
+    let _first = fixture.runner(leader, "a", "--only-leader");
+    fixture.store = fixture.path("another host").display().to_string();
+    let other = fixture.runner(1 - leader, "b", "--only-leader");
+    for words in ["a 1", "a 2"] {
+        other.has("stored", fixture.put(words)).await;
+    }
+    fixture.assert_restorable().await;
+    let late = fixture.json("backup export late.db --from STORE --time 2100-01-01T00:00:00Z");
+    assert!(late["warnings"][0].as_str().unwrap().contains("older"), "{late}");
+}
+
+/// No password is given to the runner, and a killed member leaves no runner that holds the spool.
+pub async fn a_member_takes_its_own_backups(server: Server) {
+    let mut fixture = Fixture::of(Cluster::prepare(&server, ClusterConfig::of(1)));
+    let (socket, spool) = (fixture.path("admin"), fixture.path("spool"));
+    fixture.cluster.members[0].flags_mut().extra.extend([
+        format!("--admin-socket={}", socket.display()),
+        format!("--backup-to={}", fixture.store),
+        format!("--backup-flags=--spool-dir={} --incremental-every=200ms", spool.display()),
+        "--bcrypt-cost=4".to_owned(),
+    ]);
+    fixture.cluster.members[0].start();
+    fixture.cluster.all_ready().await;
+    for line in ["user add root:one", "user grant-role root root", "auth enable"] {
+        fixture.run(line);
+    }
+    fixture.variables.push(("ETCDCTL_USER", "root:one".to_owned()));
+    let shows = |fixture: &Fixture, text: &str| {
+        let status = fixture.command(0, "status").output().unwrap().stdout;
+        String::from_utf8_lossy(&status).contains(text)
+    };
+    for words in ["a 1", "a 2"] {
+        let revision = format!("at revision {}\nNothing to do", fixture.put(words));
+        until("the write is backed up", || shows(&fixture, &revision)).await;
+        fixture.cluster.members[0].kill();
+        fixture.cluster.members[0].start();
+        until("the member serves", || shows(&fixture, "leader: m1")).await;
+    }
+    fixture.assert_restorable().await;
+}
+
 pub async fn a_full_spool_loses_nothing(server: Server) {
     let fixture = Fixture::start(&server).await;
     let runner = fixture.runner(

@@ -17,7 +17,13 @@ pub async fn status_shows_the_last_backup_and_a_migration(server: Server) {
     let mut fixture = Fixture::of(Cluster::start(&server, ClusterConfig::of(2)).await);
     fixture.put("a 1");
     let before = fixture.state();
-    assert!(fixture.run("status").contains("Last backup: none reported"));
+    let status = fixture.command(0, "status").output().unwrap();
+    let text = String::from_utf8_lossy(&status.stdout);
+    assert!(
+        text.contains("Last backup: none reported") && text.contains("has no backup"),
+        "{text}"
+    );
+    assert_eq!(status.status.code(), Some(1));
     fixture.back_up("full");
     assert!(fixture.run("status").contains(" ago, at revision 2\n"));
     assert_eq!(fixture.state(), before);

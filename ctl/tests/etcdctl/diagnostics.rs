@@ -245,7 +245,11 @@ async fn tunnel(server: Server, is_ours: bool) {
         })
         .await
     };
-    let expected = if is_ours { "Nothing to do" } else { "cannot tell from here whether m2 runs" };
+    let expected = if is_ours {
+        "NAT\nTo do: m1 reports: the cluster has no backup"
+    } else {
+        "cannot tell from here whether m2 runs"
+    };
     let text = status_with(&cluster, expected).await;
     assert!(text.contains("1 of 3 members reachable, leader: m"), "{text}");
     assert!(!text.contains("quorum") && !text.contains("member remove"), "{text}");

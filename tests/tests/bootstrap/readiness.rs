@@ -147,7 +147,8 @@ async fn an_added_voter_that_says_ready_serves_writes(server: Server) {
         };
         let (pause, limit) = (Duration::from_millis(1), Duration::from_secs(30));
         eventually_every(pause, limit, sign, async || is_ready().await.then_some(())).await;
-        let listed = first.member_list(pb::MemberListRequest::default()).await.unwrap().members;
+        let listed =
+            first.member_list(pb::MemberListRequest { linearizable: true }).await.unwrap().members;
         assert!(listed.iter().all(|it| !it.is_learner && !it.name.is_empty()), "{listed:?}");
         member.client().put(put("a")).await.expect(sign);
     }

@@ -47,7 +47,12 @@ async fn status_page_names_unreachable_members(server: Server) {
         .await;
     };
     for member in 0..3 {
-        shows(&cluster, member, &["<h2>Healthy</h2>", "All 3 members are reachable"]).await;
+        shows(
+            &cluster,
+            member,
+            &["<h2>Healthy, with warnings</h2>", "has no backup", "All 3 members are reachable"],
+        )
+        .await;
     }
     let gone = cluster.members[2].name().to_owned();
     cluster.members[2].kill();
@@ -152,7 +157,10 @@ async fn a_browser_shows_the_status_page(server: Server) {
     let browser = browser().unwrap();
     let profile = cluster.directory().join("browser");
     let shown = tokio::task::spawn_blocking(move || dump(&browser, &profile, &url)).await.unwrap();
-    assert!(shown.contains("<h2>Healthy</h2>") && shown.contains("aria-label=\"Writes"), "{shown}");
+    assert!(
+        shown.contains("<h2>Healthy, with warnings</h2>") && shown.contains("aria-label=\"Writes"),
+        "{shown}"
+    );
 }
 
 /// The DOM after the browser has loaded the page.

@@ -24,12 +24,18 @@ pub(super) const FLAGS: &[Flag] = &[
     Flag::new("audit-log-reads", Kind::Bool, "false", Works,
         "Also audit reads, new watches and logins."),
     Flag::new("audit-log-rotation-config-json", Kind::Text, r#"{"maxsize": 100, "maxbackups": 10}"#, Works,
-        "Rotation of the audit log file, in the format of --log-rotation-config-json."),
+        "Rotation of the audit log file, in the format of --log-rotation-config-json. Unless this flag is \
+         given, the files also take at most a sixteenth of their disk, and old ones are deleted when it fills."),
     Flag::new("audit-log-users", Kind::List, "", Works,
         "Audit reads and writes only for these users. Empty means all callers."),
     Flag::new("backup-cert-cn", Kind::Text, "", Works,
         "Common name of the client certificates that may take backups without being a user. They can read all \
          keys and users, and change nothing."),
+    Flag::new("backup-flags", Kind::Text, "", Works,
+        "Further flags of quoratectl backup run for --backup-to, each as --name=value, separated by spaces."),
+    Flag::new("backup-to", Kind::Text, "", Works,
+        "Backup store, for containers: the member runs quoratectl backup run while it serves, with no password \
+         or certificate. Needs --admin-socket, and a directory outside --data-dir or a bucket."),
     Flag::new("bootstrap-policy",
         Kind::Choice(&["unanimous", "majority", "witness", "force", "never"]), "unanimous", Works,
         "Which members must confirm that they have no data before a new cluster is bootstrapped: every \

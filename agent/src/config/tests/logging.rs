@@ -9,8 +9,13 @@ fn log_rotation_accepts_etcd_json() {
         let json = format!("--log-rotation-config-json={json}");
         of_args(&["--log-outputs=stderr,q.log", "--enable-log-rotation", &json]).log.rotation
     };
-    let hundred =
-        LogRotation { file_bytes_max: 100 << 20, days_max: None, files_max: None, compress: false };
+    let hundred = LogRotation {
+        file_bytes_max: 100 << 20,
+        days_max: None,
+        files_max: None,
+        compress: false,
+        fits_disk: false,
+    };
     let default = of_args(&["--log-outputs=q.log", "--enable-log-rotation"]);
     assert_eq!(default.log.rotation, Some(hundred));
     assert_eq!(rotated("{\"maxsize\": 0, \"of\": 1}"), Some(hundred));
@@ -19,6 +24,7 @@ fn log_rotation_accepts_etcd_json() {
     assert_eq!(
         rotated("{\"maxsize\":7,\"maxage\":3,\"maxbackups\":2,\"compress\":true}"),
         Some(LogRotation {
+            fits_disk: false,
             file_bytes_max: 7 << 20,
             days_max: Some(3),
             files_max: Some(2),

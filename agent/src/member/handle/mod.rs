@@ -66,6 +66,10 @@ pub struct Member {
     pub recorder: Arc<request::RequestRecorder>,
     /// Rate-limits log lines about slow requests.
     pub slow_lines: Limiter,
+    /// The ports that other machines reach without a certificate.
+    pub reachable_ports: ::health::OpenPorts,
+    /// Decides whether a joining member needs a proof.
+    pub join_guard: Option<Arc<dyn raft::JoinGuard>>,
     /// Opens watch streams.
     pub watch: WatchService,
     /// The v3 watchers.
@@ -163,6 +167,8 @@ impl Member {
             backup_space: backup_space::BackupSpace::default(),
             awaits_authentication: AtomicBool::new(false),
             cluster_token: None,
+            reachable_ports: ::health::OpenPorts::default(),
+            join_guard: None,
             platform: channel::channel(raft::Platform::default()).1,
             blocks_rollout: Arc::default(),
             stop: channel::Sender::new(false),
@@ -188,6 +194,16 @@ impl Member {
     /// The last backup that was reported to the cluster, with its current age.
     pub fn backup_report(&self) -> Option<client::details::BackupReport> {
         self.last_backup.report(self.node.cluster_id(), certificates::now())
+    }
+
+    /// The ports on which anyone on the network gets all keys.
+    pub fn open_ports(&self) -> ::health::OpenPorts {
+        let demands_proof =
+            self.join_guard.as_ref().is_some_and(|guard| guard.demands_proof(&self.store));
+        ::health::OpenPorts {
+            client: self.reachable_ports.client && !self.store.auth_is_enabled(),
+            peer: self.reachable_ports.peer && !demands_proof,
+        }
     }
 
     /// The number of voters and the desired size; `None` if no size is known.

@@ -8,7 +8,7 @@ use std::time::Duration;
 use api::{ETCD_VERSION, Error};
 use bytes::Bytes;
 use client::member_version;
-use health::{BackupShortage, Impairment, LargeIndex, LimitCounts};
+use health::{BackupShortage, Impairment, LargeIndex, LimitCounts, OpenPorts};
 use raft::Condition;
 use serde::{Deserialize, Serialize};
 use store::MemberId;
@@ -70,6 +70,9 @@ pub struct Report {
     /// The limits that need attention on the member.
     #[serde(skip_serializing_if = "LimitCounts::is_empty")]
     pub limits: LimitCounts,
+    /// The member's ports that ask for no credentials.
+    #[serde(skip_serializing_if = "OpenPorts::is_empty")]
+    pub open_ports: OpenPorts,
 }
 
 /// The outcome of requesting a member's report.
@@ -124,6 +127,7 @@ impl Report {
             )
             .map(Box::new),
             limits: crate::member::status::limit_report::counts(member),
+            open_ports: member.open_ports(),
         }
     }
 

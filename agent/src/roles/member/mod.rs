@@ -1,5 +1,6 @@
 //! The member process: starts the components in order, waits for a reason to stop, and stops them in order.
 
+mod backups;
 mod check;
 mod importing;
 pub mod initial_snapshot;

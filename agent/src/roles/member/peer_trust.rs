@@ -3,6 +3,8 @@
 
 use std::net::IpAddr;
 
+use health::OpenPorts;
+
 use crate::config::{Config, ProxyMode, Side, Url};
 
 const CONSEQUENCE: &str = "can join the cluster and read every key";
@@ -58,6 +60,21 @@ fn demands_certificates(side: &Side) -> bool {
     side.shown.is_some() && (side.names_users || side.trusted_ca.is_some())
 }
 
+/// The ports that other machines reach without a certificate.
+pub(super) fn reachable_ports(config: &Config) -> OpenPorts {
+    let is_open = |url: &Url, side: &Option<Side>| {
+        let checks =
+            side.as_ref().is_some_and(|side| demands_certificates(side) && !side.is_cert_optional);
+        !(is_local(url) || (checks && url.speaks_tls()))
+    };
+    let (urls, certificates) = (&config.urls, &config.certificates);
+    let mut clients = urls.listen_client.iter().chain(&urls.listen_client_http);
+    OpenPorts {
+        client: clients.any(|url| is_open(url, &certificates.client)),
+        peer: urls.listen_peer.iter().any(|url| is_open(url, &certificates.peer)),
+    }
+}
+
 /// Whether only this machine can connect. The default peer URL of a single member is such a URL.
 fn is_local(url: &Url) -> bool {
     let address = url.host().trim_matches(['[', ']']).parse::<IpAddr>();
@@ -99,6 +116,26 @@ mod tests {
             let flags = format!("{CLIENTS} --listen-client-urls={flags}");
             let config = config(directory.path(), &flags.split(' ').collect::<Vec<_>>());
             assert_eq!(super::clients_need_certificates(&config), expected, "{flags}");
+        }
+    }
+
+    #[test]
+    fn a_port_is_reachable_unless_it_is_local_or_demands_a_certificate() {
+        let directory = tempfile::tempdir().expect("a directory");
+        let tls_clients = format!("{CLIENTS} --listen-client-urls=https://0.0.0.0:1");
+        for (flags, expected) in [
+            ("--name=a".to_owned(), (false, false)),
+            ("--listen-client-urls=http://0.0.0.0:1".to_owned(), (true, false)),
+            (format!("{tls_clients} {PEERS}"), (false, true)),
+            (
+                format!("{tls_clients} --client-cert-optional {PEERS} --peer-trusted-ca-file=p"),
+                (true, false),
+            ),
+            (format!("{tls_clients},http://10.0.0.1:2"), (true, false)),
+        ] {
+            let config = config(directory.path(), &flags.split(' ').collect::<Vec<_>>());
+            let ports = super::reachable_ports(&config);
+            assert_eq!((ports.client, ports.peer), expected, "{flags}");
         }
     }
 

@@ -17,7 +17,8 @@ use super::probes::Probes;
 use super::startup_page;
 use super::supervisor::Supervisor;
 use super::{
-    importing, initial_snapshot, peer_urls, publish, readiness, restart, root_password, settings,
+    backups, importing, initial_snapshot, peer_trust, peer_urls, publish, readiness, restart,
+    root_password, settings,
 };
 use crate::background::{
     backup_record, cluster_version, compaction, corruption, disk_full, fork_alarm, latency_samples,
@@ -119,6 +120,7 @@ pub async fn start(
     }
     lifecycle.enter(State::Starting, "");
     let platform = raft.controller_config.platform.clone();
+    let join_guard = raft.controller_config.join_guard.clone();
     let node = Node::start(raft, hooks.clone()).await.context("cannot start")?;
     hooks.attach(node.store().clone());
     // Before anything can fail: once raft has written an entry, no later start knows where the data came from.
@@ -144,6 +146,8 @@ pub async fn start(
             QuotaCompaction::new(member.limits.quota_bytes, config.auto_compaction);
     }
     member.recorder = recorder;
+    member.reachable_ports = peer_trust::reachable_ports(&config);
+    member.join_guard = join_guard;
     member.platform = platform;
     member.blocks_rollout = lifecycle.blocks_rollout().clone();
     member.cluster_token.clone_from(&config.boot.token);
@@ -170,6 +174,11 @@ pub async fn start(
     for (port, listener) in clients {
         tracing::info!(at = listener.socket.place(), ?port, "listening");
         acceptors.spawn_boxed(accept(acceptor.clone(), listener, port, opened.clone()));
+    }
+    if let Some(backups) = config.backups.clone() {
+        let mut opened = opened.clone();
+        let is_open = async move { opened.wait_for(|open| *open == OpenPorts::All).await.is_ok() };
+        tasks.spawn_boxed(backups::run(member.clone(), acceptor, backups, is_open));
     }
     tasks.spawn_boxed(reload_on_sighup(certificates));
     tasks.spawn_boxed(announce(member.clone(), lifecycle.clone(), config, opens, probes));

@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use client::details::BackupReport;
 use serde::Serialize;
 use tls::ExpiryStage;
 use tls::make::inspect;
@@ -10,7 +9,7 @@ use tls::make::inspect;
 use super::console::say;
 use super::deployment::Deployment;
 use super::file::{Host, NAME};
-use super::remote::admin::{LastBackup, MemberList, Status};
+use super::remote::admin::{MemberList, Status};
 use super::survey::{Report, Survey};
 use super::{abandoned, certificates, checks, generation, revocations, situation, summary};
 use crate::deploy::tls::host_certificates::Purpose;
@@ -118,6 +117,15 @@ impl Overview {
         for departing in survey.departing(deployment) {
             self.notes.push(format!("{} is not in {NAME}; cluster up removes it", departing.label));
         }
+        match (deployment.file.authentication, survey.has_authentication()) {
+            (true, Some(false)) => self.add(format!(
+                "authentication is off, so every client certificate has root's rights, but {NAME} has it on; run quoratectl cluster up"
+            )),
+            (false, Some(true)) => self.notes.push(format!(
+                "authentication is on, although {NAME} has authentication: false, which never disables it"
+            )),
+            _ => {}
+        }
         if let Some(view) = survey.view() {
             self.check_view(view);
         } else if survey.ours().next().is_some() {
@@ -135,17 +143,13 @@ impl Overview {
         for finding in &view.findings {
             if finding.kind == health::FindingKind::Limit.as_str() {
                 self.notes.push(finding.message.clone());
+            } else if finding.kind == health::FindingKind::NoBackup.as_str() {
+                self.add(summary::NO_BACKUP.to_owned());
             } else {
                 self.add(finding.message.clone());
             }
         }
-        let Some(LastBackup { revision, age_s, interval_s }) = view.last_backup else {
-            return self.add(summary::NO_BACKUP.to_owned());
-        };
-        self.last_backup_age_s = Some(age_s);
-        if let Some(advice) = (BackupReport { revision, age_s, interval_s, cluster: 0 }).advice() {
-            self.add(advice.to_owned());
-        }
+        self.last_backup_age_s = view.last_backup.as_ref().map(|last| last.age_s);
     }
 
     fn check_host(

@@ -15,7 +15,7 @@ use crate::output::{Align, columns};
 const FIRST_BACKUP_MAX: Duration = Duration::from_secs(20);
 
 pub const NO_BACKUP: &str =
-    "no backup has completed yet; see journalctl -u quorate-backup on the hosts";
+    "the cluster has no recent backup; see journalctl -u quorate-backup on the hosts";
 
 pub async fn print(
     deployment: &Deployment,

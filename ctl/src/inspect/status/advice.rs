@@ -26,7 +26,6 @@ pub fn advise(cluster: &ClusterStatus, now_s: i64) -> Vec<String> {
     if cluster.details().any(|details| details.is_migrating) {
         advice.push(MIGRATION_ADVICE.to_owned());
     }
-    advice.extend(cluster.last_backup().and_then(|last| last.advice()).map(str::to_owned));
     advice.extend(different_sizes(cluster));
     advice.extend(releases(cluster));
     advice
@@ -117,6 +116,8 @@ fn lines(finding: Finding<u64>, cluster: &ClusterStatus) -> Vec<String> {
     let when = if can_commit { "" } else { "once there is a leader, " };
     match finding {
         Finding::Limit(id, counts) => vec![counts.advice(&name(id))],
+        Finding::OpenPort(id, ports) => vec![ports.advice(&name(id))],
+        Finding::NoBackup(missing) => vec![missing.advice().to_owned()],
         Finding::NoQuorum(_) => vec![no_quorum(cluster)],
         Finding::DifferentClusters(ids) => vec![different_clusters(&ids, cluster)],
         Finding::WrongSize(size) => vec![wrong_size(size, when)],
@@ -330,7 +331,7 @@ fn releases(facts: &ClusterStatus) -> Option<String> {
 mod tests {
     use api::etcdserverpb::{AlarmMember, Member, StatusResponse};
     use client::CallError;
-    use client::details::{BackupReport, Details, ReportedFinding};
+    use client::details::{Details, ReportedFinding};
     use health::FindingKind;
 
     use super::*;
@@ -465,23 +466,6 @@ mod tests {
             advise(&cluster, 0),
             ["m2 did not complete its health check: see its log (timed out)"]
         );
-    }
-
-    #[test]
-    fn only_a_scheduled_backup_is_ever_late() {
-        let hour_s = 3600;
-        for (age_s, interval_s, is_late) in [
-            (90, 60, false),
-            (hour_s, 60, true),
-            (25 * hour_s, 24 * hour_s, false),
-            (99 * hour_s, 0, false),
-        ] {
-            let last_backup = Some(BackupReport { age_s, interval_s, ..BackupReport::default() });
-            let details = Some(Details { last_backup, ..Details::default() });
-            let members = vec![MemberStatus { details, ..seen(1, well(9)) }];
-            let advice = advise(&ClusterStatus { members, ..ClusterStatus::default() }, 0);
-            assert_eq!(advice.concat().contains("backup is late"), is_late, "{age_s} s");
-        }
     }
 
     #[test]

@@ -83,6 +83,8 @@ fn message(
         Finding::BackupShortage(_, shortage) => shortage.advice(name),
         Finding::MemoryLow(_, index) => index.advice(&format!("member {name}")),
         Finding::Limit(_, counts) => counts.advice(name),
+        Finding::OpenPort(_, ports) => ports.advice(name),
+        Finding::NoBackup(missing) => missing.advice().to_owned(),
         Finding::WrongSize(size) => wrong_size(*size),
         Finding::QuotaLow(_, usage) => format!(
             "database is at {}% of its quota: delete keys and compact, or raise --quota-backend-bytes",
@@ -206,6 +208,8 @@ mod tests {
                 FindingKind::Certificate => ("member b", "replace it"),
                 FindingKind::Limit => ("member b", "quoratectl limit list"),
                 FindingKind::Promotable => ("learner b", "member promote 2"),
+                FindingKind::OpenPort => ("ports of member b", "enable authentication"),
+                FindingKind::NoBackup => ("no backup", "backup run"),
             };
             let advice = of(&health::findings(Facts::example(kind, named(2, "b"))), &[]);
             let [Advice { kind: told, message, .. }] = &advice[..] else { panic!("{advice:?}") };

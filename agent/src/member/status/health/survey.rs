@@ -6,7 +6,7 @@ use std::time::Duration;
 use api::etcdserverpb::AlarmType;
 use futures::FutureExt;
 use futures::future::join_all;
-use health::{Facts, Finding, Impairment, Progress, Validity, VoterState};
+use health::{Facts, Finding, Impairment, MissingBackup, Progress, Validity, VoterState};
 use raft::{MemberInfo, VotingStatus};
 use store::MemberId;
 use tokio::time::timeout;
@@ -201,6 +201,7 @@ impl SurveyedMember {
             facts.large_indexes.push((named.clone(), **index));
         }
         facts.limits.push((named.clone(), report.limits));
+        facts.open_ports.push((named.clone(), report.open_ports));
         if let Some(not_after_s) = report.certificate_ends_s {
             facts.certificates.push((named.clone(), Validity { not_before_s: None, not_after_s }));
         }
@@ -261,6 +262,10 @@ fn local_facts(member: &Member, members: &[MemberInfo]) -> Facts<NamedMember> {
         quotas: vec![(named(member.id()), member.space.quota.usage(member.applied.bytes_in_use()))],
         local_conditions,
         size: member.size(),
+        missing_backup: match member.backup_report() {
+            None => Some(MissingBackup::Never),
+            Some(last) => last.is_late().then_some(MissingBackup::Late),
+        },
         now_s: now(),
         ..Facts::default()
     }

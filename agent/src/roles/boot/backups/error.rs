@@ -4,7 +4,7 @@ use std::io;
 use std::num::ParseIntError;
 use std::process::ExitStatus;
 
-use super::PROGRAM;
+use crate::process::quoratectl::PROGRAM;
 
 /// Why a `quoratectl backup` command gave no usable result. The text fields quote `quoratectl`.
 #[derive(Debug, thiserror::Error)]

@@ -17,8 +17,6 @@ use self::error::BackupStoreError;
 use crate::config::{Config, StoreAccess};
 use crate::roles::member::settings::texts;
 
-const PROGRAM: &str = "quoratectl";
-
 /// A waiting member asks again every round, and shows the error meanwhile.
 const LIST_RETRY: &str = "--retry-for=3s";
 
@@ -130,13 +128,9 @@ impl BackupStore {
         parsed(command.arg("--spool-dir").arg(&self.data_dir))
     }
 
-    /// Runs the `quoratectl` next to this executable, or else the one in `PATH`.
     fn command(&self, verb: &str) -> Command {
-        let beside = std::env::current_exe().ok().map(|own| own.with_file_name(PROGRAM));
-        let mut command =
-            Command::new(beside.filter(|it| it.exists()).unwrap_or_else(|| PathBuf::from(PROGRAM)));
+        let mut command = crate::process::quoratectl::command();
         command.args(["backup", verb, "--from", &self.location]).stdin(Stdio::null());
-        command.env_remove("ETCDCTL_WRITE_OUT").env_remove("ETCDCTL_API");
         command.env("QUORATECTL_ERROR_FORMAT", "json").args((verb == "list").then_some(LIST_RETRY));
         let StoreAccess { identity_file, may_ask_instance } = &self.access;
         command.args(may_ask_instance.then_some("--instance-credentials"));

@@ -31,6 +31,7 @@ fn report() -> Report {
         is_history_shortened: false,
         large_index: None,
         limits: health::LimitCounts::default(),
+        open_ports: health::OpenPorts::default(),
     }
 }
 

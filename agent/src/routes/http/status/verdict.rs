@@ -51,7 +51,6 @@ impl Verdict {
 fn notices(facts: &Facts) -> Vec<String> {
     let mut notices = Vec::new();
     notices.extend(facts.is_migrating.then(|| MIGRATION_ADVICE.to_owned()));
-    notices.extend(facts.last_backup.and_then(|last| last.advice()).map(str::to_owned));
     let versions = facts.members.iter().filter_map(|member| member.answer.version());
     notices.extend(member_version::notice(versions));
     if facts.has_certificate_problem {

@@ -2,7 +2,7 @@
 
 use json_types::auth::StoreAuth;
 use json_types::recovery::{MemberLog, RecoveryPlan};
-pub use json_types::status::{LastBackup, Member as ListedMember, State as MemberState, Status};
+pub use json_types::status::{Member as ListedMember, State as MemberState, Status};
 use serde::Serialize;
 use serde::de::{DeserializeOwned, Error as _};
 use serde_json::Value;
