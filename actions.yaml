@@ -171,8 +171,8 @@ rollback-release:
   additionalProperties: false
 create-backup:
   description: |
-    Create a backup now, in the related S3, Azure or GCS bucket or in backup-directory. The
-    cluster keeps serving clients.
+    Create a backup now: in the related S3, Azure or GCS bucket, in backup-directory, or else on
+    this unit's disk. The cluster keeps serving clients.
   params:
     incremental:
       type: boolean
@@ -184,6 +184,27 @@ list-backups:
   description: |
     List the full backups and the last incremental backup after each, oldest first, with ID,
     revision and time. Works while the cluster is down.
+  additionalProperties: false
+undo-deletion:
+  description: |
+    Write back the keys that the last deletion under a prefix has removed, while the cluster runs.
+    Keys that exist keep their values, and nothing is deleted.
+  params:
+    prefix:
+      type: string
+      description: |
+        The deleted key, or a prefix of the deleted keys.
+    revision:
+      type: integer
+      minimum: 1
+      description: |
+        Write back all missing keys that existed at this revision, to undo several deletions.
+    dry-run:
+      type: boolean
+      default: false
+      description: |
+        List the keys, and write nothing.
+  required: [prefix]
   additionalProperties: false
 restore:
   description: |

@@ -120,11 +120,12 @@ options:
       role of its own name. Its permissions are replaced by those that the relation grants.
   audit-log:
     type: boolean
-    default: false
+    default: true
     description: |
       Log writes, administrative changes and refused requests, with their callers, to
-      /var/log/quorate-<application>-<number>/audit.log on each unit. The files take up to 1.1 GB.
-      Set filters with extra-args, such as --audit-log-prefixes. A change causes a rolling restart.
+      /var/log/quorate-<application>-<number>/audit.log on each unit. The files take up to 1.1 GB,
+      and at most a sixteenth of their disk. Set filters with extra-args, such as
+      --audit-log-prefixes. A change causes a rolling restart.
   certificate-extra-sans:
     type: string
     default: ""
@@ -143,8 +144,9 @@ options:
     type: string
     default: ""
     description: |
-      Directory for backups, as an alternative to a related bucket. It must exist on every
-      machine and should be one shared mount, because the raft leader's unit writes the backups.
+      Directory for backups, as an alternative to a related bucket. It must exist on every machine,
+      and should be one shared mount. Without either, each unit keeps its own backups in
+      /var/backups/quorate-<application>-<number>.
   backup-encrypt-to:
     type: string
     default: ""
@@ -161,11 +163,11 @@ options:
     type: string
     default: 24h
     description: |
-      Interval between full backups, once a backup location is configured: a duration such as
-      1h30m or 2d. With 0, only the create-backup action creates backups.
+      Interval between full backups: a duration such as 1h30m or 2d. With 0, only the create-backup
+      action creates backups.
   backup-incremental-every:
     type: string
-    default: 5m
+    default: 1m
     description: |
       Interval between incremental backups: a duration such as 30s or 1h30m. If all units are
       lost, so are the writes since the last backup.

@@ -1,4 +1,4 @@
-//! `create-backup`, `list-backups` and `restore`.
+//! `create-backup`, `list-backups`, `undo-deletion` and `restore`.
 
 use std::fmt::Display;
 
@@ -23,18 +23,9 @@ const ID_PREFIX: &str = "id-";
 ///
 /// # Errors
 ///
-/// When no backup location is configured, or the member or the backup store rejects the request.
+/// When the member or the backup store rejects the request.
 pub(crate) fn create_backup(unit: &Unit, parameters: &Parameters) -> Outcome {
-    let facts = hooks::observe(unit)?;
-    let mut quoratectl = Quoratectl::new(unit, &facts.config)?;
-    let status = status(unit)?;
-    let own = status.members.iter().find(|member| Some(&member.id) == status.member_id.as_ref());
-    let url = own.and_then(|member| member.client_urls.first()).ok_or_else(|| {
-        Failure::new("this unit is not a cluster member yet: run the action on another unit")
-    })?;
-    quoratectl.log_in(&facts, url)?;
-    let urls = status.members.iter().filter_map(|member| member.client_urls.first());
-    quoratectl.add_endpoints(urls.filter(|other| *other != url));
+    let quoratectl = connected(unit)?;
     let is_incremental = parameters.bool("incremental")?.unwrap_or(false);
     unit.show_progress(&format!("writing a backup to {}", quoratectl.store));
     let Backup { id, kind, revision, time, bytes, warnings, .. } =
@@ -50,6 +41,37 @@ pub(crate) fn create_backup(unit: &Unit, parameters: &Parameters) -> Outcome {
     ]);
     results.extend(warnings_result(&warnings));
     Ok(results)
+}
+
+/// Writes back the keys of the last deletion under `prefix`, or the missing keys of `revision`.
+///
+/// # Errors
+///
+/// When no deletion is found, or the member or the backup store rejects the request.
+pub(crate) fn undo_deletion(unit: &Unit, parameters: &Parameters) -> Outcome {
+    let prefix = parameters.string("prefix")?.ok_or_else(|| Failure::new("specify prefix"))?;
+    let (revision, is_dry_run) =
+        (parameters.int("revision")?, parameters.bool("dry-run")? == Some(true));
+    let mut quoratectl = connected(unit)?;
+    quoratectl.add_identity(&unit.tools.config_get()?)?;
+    unit.show_progress(&format!("searching the backups in {}", quoratectl.store));
+    let report = quoratectl.undo(&prefix, revision, is_dry_run).map_err(BackupError::from)?;
+    Ok(results([("output", report.trim_end().to_owned())]))
+}
+
+/// `quoratectl` with the credentials for this unit's member, and the other members as further endpoints.
+fn connected(unit: &Unit) -> Result<Quoratectl<'_>, Failure> {
+    let facts = hooks::observe(unit)?;
+    let mut quoratectl = Quoratectl::new(unit, &facts.config)?;
+    let status = status(unit)?;
+    let own = status.members.iter().find(|member| Some(&member.id) == status.member_id.as_ref());
+    let url = own.and_then(|member| member.client_urls.first()).ok_or_else(|| {
+        Failure::new("this unit is not a cluster member yet: run the action on another unit")
+    })?;
+    quoratectl.log_in(&facts, url)?;
+    let urls = status.members.iter().filter_map(|member| member.client_urls.first());
+    quoratectl.add_endpoints(urls.filter(|other| *other != url));
+    Ok(quoratectl)
 }
 
 /// The ID as the operator types it. `juju run` parses a parameter as YAML, in which some hex IDs are numbers.
@@ -69,7 +91,7 @@ fn warnings_result(warnings: &[String]) -> Option<(String, String)> {
 ///
 /// # Errors
 ///
-/// When no backup location is configured, or the backup store rejects the request.
+/// When the backup store rejects the request.
 pub(crate) fn list_backups(unit: &Unit, _parameters: &Parameters) -> Outcome {
     let quoratectl = Quoratectl::new(unit, &unit.tools.config_get()?)?;
     let mut backups = quoratectl.list().map_err(BackupError::from)?;

@@ -74,6 +74,7 @@ fn action(name: &str) -> Option<Action> {
         "restore" => crate::backups::restore,
         "resume-refresh" => crate::upgrade::resume_refresh,
         "rollback-release" => crate::release::rollback_release,
+        "undo-deletion" => crate::backups::undo_deletion,
         "usage" => crate::usage::usage,
         _ => return None,
     })

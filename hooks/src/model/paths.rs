@@ -197,6 +197,11 @@ impl Paths {
         self.settings().join("backup")
     }
 
+    /// The backup store of an application that has no other. Like the data, it stays when the unit is removed.
+    pub fn local_backups(&self) -> PathBuf {
+        self.root.join("var/backups").join(self.runtime_directory())
+    }
+
     /// Spool directory for backups while the backup store is unreachable.
     pub fn backup_spool(&self) -> PathBuf {
         self.charm_state().join("backup-spool")

@@ -199,6 +199,8 @@ pub struct Carried {
 pub struct BackupState {
     /// Fingerprint of the configuration that the service was started with.
     pub(crate) started_with: String,
+    /// No store is configured, so the unit keeps its own backups.
+    pub(crate) is_local: bool,
     /// True once the backup store and the member have been probed with that configuration.
     pub(crate) is_checked: bool,
     /// The problem found by the last check.

@@ -7,11 +7,17 @@ use crate::model::error::{Error, FileError};
 /// Why a backup cannot be created, listed or restored.
 #[derive(Debug, thiserror::Error)]
 pub enum BackupError {
-    /// No backup location is configured.
+    /// A later backup than the selected one was made before the requested time, and this unit's store lacks it.
     #[error(
-        "no backup location: relate s3-credentials, azure-credentials or gcs-credentials, or set backup-directory"
+        "{store} lacks the application's last backup, of revision {revision}; run the action on the unit that has it \
+         (see action list-backups), or give backup-id to restore an older one"
     )]
-    NoStore,
+    LacksLastBackup {
+        /// This unit's store.
+        store: String,
+        /// The revision of the missing backup.
+        revision: u64,
+    },
     /// The related application has not published a key yet.
     #[error("waiting for {key} from relation {endpoint}")]
     Incomplete {

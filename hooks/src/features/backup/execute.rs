@@ -72,8 +72,10 @@ fn env_file(paths: &Paths) -> PathBuf {
 fn unit_file(paths: &Paths, store: &str, schedule: &Schedule, encrypt_to: Option<&str>) -> String {
     let Schedule { full_s, incremental_s, keep } = schedule;
     let encryption = encrypt_to.map(|keys| format!(" --encrypt-to {keys}")).unwrap_or_default();
+    let sharing =
+        if paths.local_backups() == std::path::Path::new(store) { "" } else { " --only-leader" };
     let flags = format!(
-        "--full-every {full_s}s --incremental-every {incremental_s}s --keep {keep}{encryption}"
+        "--full-every {full_s}s --incremental-every {incremental_s}s --keep {keep}{encryption}{sharing}"
     );
     let spool = paths.backup_spool().display().to_string();
     let writable = if store.starts_with('/') { format!("{spool} {store}") } else { spool.clone() };

@@ -8,8 +8,12 @@ use super::bucket::Service;
 use crate::model::error::CommandError;
 
 /// Commands and flags that quoratectl's messages about the choice of a backup mention, and their Juju equivalents.
-const TERMS: [(&str, &str); 2] =
-    [("backup list", "action list-backups"), ("--line", "parameter line")];
+const TERMS: [(&str, &str); 4] = [
+    ("backup list", "action list-backups"),
+    ("--line", "parameter line"),
+    ("--prefix", "parameter prefix"),
+    ("--dry-run", "parameter dry-run"),
+];
 
 /// Why a run of `quoratectl` failed.
 #[derive(Debug, thiserror::Error)]

@@ -1,7 +1,7 @@
 //! Backups: their location, the service that creates them on a schedule, and a check that they arrive.
 //!
-//! `quoratectl backup` does the work. A service runs it next to every member, but only the one next to the raft leader
-//! is active. Nothing in this module restarts a member, and no backup error stops one.
+//! `quoratectl backup` does the work. A service runs it next to every member. With a shared store, only the one next to
+//! the raft leader is active. Nothing in this module restarts a member, and no backup error stops one.
 
 mod bucket;
 pub(crate) mod decide;
@@ -38,9 +38,13 @@ pub(crate) fn reconcile(
     state: &mut BackupState,
 ) -> Result<Option<StatusMessage>, Error> {
     match run_schedule(unit, facts, outcome, state) {
+        Ok(()) if state.is_local && state.unavailable_since_s.is_some() => Ok(None),
         Ok(()) => {
             let is_recent = |since_s| facts.now_s.saturating_sub(since_s) <= decide::GRACE_S;
-            let status = if state.unavailable_since_s.is_some_and(is_recent) {
+            // Backups that nobody has configured do not block a unit.
+            let status = if state.is_local {
+                Status::Active
+            } else if state.unavailable_since_s.is_some_and(is_recent) {
                 Status::Waiting
             } else {
                 Status::Blocked
@@ -48,7 +52,6 @@ pub(crate) fn reconcile(
             let text = state.problem.as_ref().map(|problem| BackupText::Failing { problem });
             Ok(text.map(|text| (status, text.to_string())))
         }
-        Err(BackupError::NoStore) => execute::end(unit, state).map(|()| None),
         Err(error @ BackupError::Incomplete { .. }) => {
             Ok(Some((Status::Waiting, error.to_string())))
         }
@@ -78,6 +81,7 @@ fn run_schedule(
     };
     quoratectl.log_in(facts, &settings.client_url)?;
     execute::run(unit, &quoratectl, &schedule, state)?;
+    state.is_local = quoratectl.is_local;
     let Some(agent) = outcome.agent.as_ref().filter(|agent| agent.is_ready && !agent.is_learner)
     else {
         return Ok(());

@@ -83,6 +83,8 @@ pub struct Quoratectl<'a> {
     unit: &'a Unit,
     /// A directory, or a URL such as `s3://bucket/prefix`.
     pub store: String,
+    /// No store is configured, so `store` is this unit's own directory.
+    pub(super) is_local: bool,
     pub(super) variables: Variables,
     /// Fingerprints of the files that the environment variables refer to.
     pub(super) fingerprints: String,
@@ -91,11 +93,11 @@ pub struct Quoratectl<'a> {
 }
 
 impl<'a> Quoratectl<'a> {
-    /// Uses the backup store configured by the relation or the option.
+    /// Uses the backup store of the relation or the option, or else this unit's own directory.
     ///
     /// # Errors
     ///
-    /// When there is no backup store, there are two, or its configuration is incomplete.
+    /// When there are two backup stores, or the configuration is incomplete.
     pub fn new(unit: &'a Unit, config: &Config) -> Result<Self, BackupError> {
         Self::with_integrators(unit, config, &bucket::integrators(unit)?)
     }
@@ -105,8 +107,14 @@ impl<'a> Quoratectl<'a> {
         config: &Config,
         integrators: &[Integrator],
     ) -> Result<Self, BackupError> {
-        let Bucket { url: store, variables, file } = match (read::directory(config)?, integrators) {
-            (None, []) => return Err(BackupError::NoStore),
+        let directory = read::directory(config)?;
+        let is_local = directory.is_none() && integrators.is_empty();
+        let Bucket { url: store, variables, file } = match (directory, integrators) {
+            (None, []) => {
+                let path = unit.paths.local_backups();
+                files::make_private_folder(&path)?;
+                Bucket { url: path.display().to_string(), variables: Variables::new(), file: None }
+            }
             (Some(url), []) => Bucket { url, variables: Variables::new(), file: None },
             (None, [integrator]) => integrator.bucket(unit)?,
             (Some(_), [integrator, ..]) => {
@@ -118,8 +126,14 @@ impl<'a> Quoratectl<'a> {
                 return Err(BackupError::TwoRelations { first, second });
             }
         };
-        let mut this =
-            Self { unit, store, variables, fingerprints: String::new(), encrypt_to: None };
+        let mut this = Self {
+            unit,
+            store,
+            is_local,
+            variables,
+            fingerprints: String::new(),
+            encrypt_to: None,
+        };
         match file {
             Some(file) => this.set_file(file.variable, STORE_FILE, &file.text)?,
             None => files::remove(&unit.paths.backup_settings().join(STORE_FILE))?,
@@ -200,6 +214,26 @@ impl<'a> Quoratectl<'a> {
         command.args(self.encrypt_to.iter().flat_map(|keys| ["--encrypt-to", keys]));
         command.args(is_incremental.then_some("--incremental"));
         parse(&self.run(command, TRANSFER_MAX)?)
+    }
+
+    /// Writes deleted keys back, and returns the report. Call [`Self::log_in`] first.
+    ///
+    /// # Errors
+    ///
+    /// When `quoratectl` fails or times out.
+    pub fn undo(
+        &self,
+        prefix: &str,
+        revision: Option<i64>,
+        is_dry_run: bool,
+    ) -> Result<String, QuoratectlError> {
+        let mut command = self.command(&["backup", "restore", "--undo", "--from", &self.store]);
+        command.args([&format!("--prefix={prefix}"), "--write-out=simple"]);
+        command.args(revision.map(|revision| format!("--revision={revision}")));
+        command.arg(if is_dry_run { "--dry-run" } else { "--yes" });
+        // Decrypted data stays off a shared store.
+        command.arg("--spool-dir").arg(self.unit.paths.backup_spool());
+        self.run(command, TRANSFER_MAX)
     }
 
     /// Lists the backups, oldest first.

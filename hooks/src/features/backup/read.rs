@@ -36,7 +36,7 @@ impl Schedule {
         }
         Ok(Some(Self {
             full_s: interval_s(config, "backup-full-every", "24h")?,
-            incremental_s: interval_s(config, "backup-incremental-every", "5m")?,
+            incremental_s: interval_s(config, "backup-incremental-every", "1m")?,
             keep,
         }))
     }
@@ -107,7 +107,7 @@ mod tests {
         let full = |given| Schedule::read(&config("backup-full-every", given));
         assert_eq!(
             full("\u{feff}2d\r\n"),
-            Ok(Some(Schedule { full_s: 172_800, incremental_s: 300, keep: 7 }))
+            Ok(Some(Schedule { full_s: 172_800, incremental_s: 60, keep: 7 }))
         );
         assert_eq!(full("1h30m").unwrap().unwrap().full_s, 5400);
         assert_eq!(full("0"), Ok(None));

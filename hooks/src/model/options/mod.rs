@@ -145,7 +145,7 @@ impl Options {
             is_tls: boolean(config, "tls", false)?,
             tls_grace_s: grace(config)?,
             is_client_cert_demanded: boolean(config, "client-cert-auth", false)?,
-            is_audited: boolean(config, "audit-log", false)?,
+            is_audited: boolean(config, "audit-log", true)?,
             extra_args: extra_args(&text(config, "extra-args", "")?)?,
         };
         options.check().map(|()| options)

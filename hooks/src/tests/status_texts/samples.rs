@@ -269,7 +269,7 @@ fn backups(names: &Names) -> Texts {
             Waiting: Incomplete { key: "storage-account", endpoint };
             Blocked: File(file), DirectoryAndRelation { endpoint }, TwoRelations { first: endpoint, second: "gcs-credentials" },
                 UnreadableSecret { endpoint }, InvalidSetting { endpoint: "gcs-credentials", error: SettingError::GcsKey };
-        } except NoStore, InvalidOption, Quoratectl, Restore, Hook),
+        } except LacksLastBackup, InvalidOption, Quoratectl, Restore, Hook),
         variants!(BackupOptionError {
             Blocked: KeepOutOfRange { keep: i64::MIN, keep_max: 1000 },
                 InvalidInterval { name: "backup-incremental-interval".to_owned(), given: given() },

@@ -30,6 +30,7 @@ pub fn guide_juju_commands_run_as_printed() {
     });
     juju.run(&guide.take("limit.md"));
     find_a_deletion(&juju, &guide.take("audit.md"));
+    assert!(juju.run(&guide.take("Undo a deletion")).contains("wrote 1 of 1"));
     juju.store().put("key", "value");
     undo_a_write(&juju, &mut guide);
 
@@ -47,16 +48,13 @@ pub fn guide_juju_commands_run_as_printed() {
     juju.run(&guide.take("secure.md"));
     juju.settle("authentication is enabled", || juju.admin("etcd/0", "auth")["enabled"] == true);
     let connect = guide.take("Connect as the operator");
-    assert_eq!(juju.run(&connect.replace("get x", "get key")), "key\nvalue\n");
+    let output = juju.run(&connect.replace("get x", "get key"));
+    assert!(output.ends_with("\nkey\nvalue\n"), "{output}");
     juju.becomes_healthy();
 }
 
 /// The member that served the deletion has 17 MB of logs, more than `juju exec` returns.
 fn find_a_deletion(juju: &Workstation, search: &str) {
-    juju.run("juju config etcd audit-log=true");
-    let has_log = |unit: &String| juju.exec(unit, "ls /var/log/quorate-*/audit.log").is_ok();
-    juju.settle("every member has an audit log", || juju.units().keys().all(has_log));
-    juju.becomes_healthy();
     juju.exec("etcd/1", "seq -f %01000g 17000 | gzip > /var/log/quorate-etcd-1/audit-old.log.gz")
         .unwrap();
     juju.store().put("app/greeting", "hello");

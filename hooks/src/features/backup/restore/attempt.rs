@@ -8,7 +8,7 @@ use crate::features::backup::BackupError;
 use crate::features::backup::quoratectl::{Backup, Quoratectl, RestorePoint};
 use crate::machine::unit::Unit;
 use crate::machine::{files, restart};
-use crate::model::agent::is_ready;
+use crate::model::agent::{AgentStatus, is_ready};
 use crate::model::data::{DataDir, beside};
 use crate::model::error::Error;
 use crate::model::facts::{Facts, PeerRelation};
@@ -61,11 +61,21 @@ pub fn restore(
 ) -> Result<(Backup, RestoreAttempt), BackupError> {
     replace_data(unit, target, |staging| {
         let highest = staging.revision_seen.max(quoratectl.reserve(0)?);
-        let bump = bump(point, highest, &quoratectl.list()?);
+        let backups = quoratectl.list()?;
+        let bump = bump(point, highest, &backups);
         unit.show_progress("fetching and verifying the backup");
         // No --wal-dir: the member creates its log there at its first start, under its own account.
         let backup =
             quoratectl.restore(point, staging.data_dir, staging.peer_url, staging.token, bump)?;
+        if matches!(point, RestorePoint::Time(..))
+            && let Some(revision) = target
+                .facts
+                .agent
+                .as_ref()
+                .and_then(|agent| missing_backup(agent, &backup, &backups))
+        {
+            return Err(BackupError::LacksLastBackup { store: quoratectl.store.clone(), revision });
+        }
         // Another application may restore the same backup after this one is lost.
         if let Err(error) = quoratectl.reserve(backup.revision + bump) {
             let warning =
@@ -74,6 +84,16 @@ pub fn restore(
         }
         Ok(backup)
     })
+}
+
+/// The revision of the cluster's last backup, if `chosen` is the newest of this unit's `backups` and is older than that.
+/// The store then cannot show that `chosen` is the last backup before the requested time.
+fn missing_backup(agent: &AgentStatus, chosen: &Backup, backups: &[Backup]) -> Option<u64> {
+    let is_own = agent.cluster_id.as_ref()?.trim_start_matches('0') == chosen.cluster_id;
+    let is_newest =
+        backups.iter().rfind(|backup| backup.cluster_id == chosen.cluster_id)?.id == chosen.id;
+    let last = agent.last_backup.as_ref()?.revision.unsigned_abs();
+    (is_own && is_newest && last > chosen.revision).then_some(last)
 }
 
 /// Lets `stage` build a data directory, starts the member with it, and announces the new cluster.

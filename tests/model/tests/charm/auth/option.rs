@@ -171,7 +171,7 @@ pub fn without_tls_units_join_with_the_shared_password() {
 /// The option neither changes an operator's password nor disables an operator's authentication, and it reports the v2
 /// guest.
 pub fn authentication_enabled_by_hand_stays() {
-    let etcd = deployed(93, 1, Version::V4_0, &[]);
+    let etcd = deployed(93, 1, Version::V4_0, &[("backup-full-every", "0")]);
     etcd.becomes_healthy();
     assert_eq!(
         http(&etcd, Method::PUT, "/v2/auth/users/root", r#"{"user":"root","password":"v2"}"#),

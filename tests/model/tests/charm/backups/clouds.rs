@@ -65,5 +65,5 @@ pub fn backups_go_to_azure_or_gcs() {
     assert!(gcs.state().requests > 0);
     etcd.model.remove_relation(second).unwrap();
     etcd.becomes_healthy();
-    assert!(!etcd.model.root(UNIT).unwrap().join("etc/quorate/etcd-0/backup").exists());
+    assert!(!etcd.model.root(UNIT).unwrap().join("etc/quorate/etcd-0/backup/store.txt").exists());
 }

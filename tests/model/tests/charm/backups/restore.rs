@@ -51,7 +51,7 @@ pub fn backups_restore_into_a_fresh_application() {
     let etcd = Etcd::deployed_as(options, 1, &[("backup-keep", "1")], &["data"]);
     etcd.becomes_healthy();
     let refusal = |params| failed(&etcd, "etcd/0", "restore", params).message;
-    assert!(refusal(backup).contains("no backup location"));
+    assert!(refusal(backup).contains("has no backup"));
     let revision = (0..3).map(|_| etcd.store().put("key", "fresh")).max().unwrap();
     let place = ("backup-directory", directory.path().to_str().unwrap());
     etcd.model.set_config(APP, &[place]).unwrap();
@@ -124,4 +124,25 @@ fn directories_of(etcd: &Etcd, unit: &str, cluster: &str) -> usize {
     let identities =
         folders.filter_map(|folder| fs::read_to_string(folder.path().join("member/identity")).ok());
     identities.filter(|identity| identity.contains(cluster)).count()
+}
+
+/// Each unit has a store of its own, as with a `backup-directory` that is not shared.
+pub fn backups_restore_by_time_refuses_a_store_that_lacks_the_last_backup() {
+    let options = Options { seed: 31, is_parallel: true, ..Options::default() };
+    let etcd = Etcd::deployed_as(options, 2, &[NO_SCHEDULE], &[]);
+    etcd.becomes_healthy();
+    etcd.store().put("key", "first");
+    create(&etcd, "etcd/0");
+    etcd.store().put("key", "second");
+    let last = done(&etcd, "etcd/1", "create-backup", json!({}));
+    etcd.eventually("both members know the last backup", || {
+        let known = etcd.admin("etcd/0", &["status"]).1["last_backup"]["revision"].to_string();
+        (known == last.results["revision"]).then_some(())
+    });
+    let time = json!({ "time": last.results["time"] });
+    let refusal = failed(&etcd, "etcd/0", "restore", time.clone()).message;
+    assert!(refusal.contains("lacks the application's last backup"), "{refusal}");
+    etcd.store().put("key", "third");
+    done(&etcd, "etcd/1", "restore", time);
+    all_have(&etcd, "second");
 }

@@ -8,7 +8,7 @@ use quorate_tests::Port;
 use serde_json::json;
 
 use super::{EVERY_SECOND, all_have, create, saved, shows};
-use crate::actions::{done, failed};
+use crate::actions::done;
 use crate::common::{APP, Etcd};
 
 const UNIT: &str = "etcd/0";
@@ -58,10 +58,11 @@ pub fn backups_go_to_a_related_bucket() {
     all_have(&etcd, "wanted");
 
     etcd.model.remove_relation(relation).unwrap();
-    etcd.settle("the keys are gone", |_| !keys.exists());
-    let (code, _) = etcd.model.systemctl(UNIT, &["is-active", "quorate-etcd-0-backup"]).unwrap();
-    assert_ne!(code, 0, "the service still runs");
-    assert!(failed(&etcd, UNIT, "list-backups", json!({})).message.contains("no backup location"));
+    etcd.settle("the keys are gone", |_| {
+        fs::read_to_string(&keys).is_ok_and(|text| !text.contains("AWS_"))
+    });
+    let listed = done(&etcd, UNIT, "list-backups", json!({}));
+    assert!(listed.results["output"].contains("/var/backups/quorate-etcd-0"), "{listed:?}");
     etcd.becomes_healthy();
 }
 

@@ -24,7 +24,18 @@ pub fn readme_deploys_a_closed_application() {
         Some("hello")
     );
     strangers_get_nothing(&juju, &application);
+    deletion_is_traced_and_undone(&juju);
     juju.becomes_healthy();
+}
+
+fn deletion_is_traced_and_undone(juju: &Workstation) {
+    juju.run("juju exec --unit etcd/1 -- quoratectl del greeting");
+    let search = "juju exec --unit etcd/1 -- 'quoratectl audit --key greeting --deletes /var/log/quorate-etcd-1/audit.log'";
+    juju.settle("the audit log has the deletion", || juju.run(search).contains("DeleteRange"));
+    assert!(juju.run(search).contains("operator"), "{}", juju.run(search));
+    juju.settle("the unit has a backup", || juju.results("etcd/2", "list-backups")["count"] != "0");
+    juju.run("juju run etcd/2 undo-deletion prefix=greeting");
+    assert_eq!(juju.run("juju exec --unit etcd/0 -- quoratectl get greeting"), "greeting\nhello\n");
 }
 
 fn operator_writes(juju: &Workstation) {
