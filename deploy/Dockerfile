@@ -6,7 +6,7 @@ WORKDIR /source
 COPY . .
 RUN cargo build --locked --profile dist --package quorate --package quorate-ctl
 RUN cargo xtask notices >target/notices
-RUN sh deploy/image/assemble.sh target/dist target/notices /image && chown 65532:65532 /image/var/lib/quorate
+RUN sh deploy/image/assemble.sh target/dist target/notices /image && chown 65532:65532 /image/var/lib/quorate /image/var/backups/quorate
 
 FROM scratch
 COPY --from=build /image /

@@ -29,11 +29,11 @@ esac
 
 mkdir "$root"
 # /backup-data is where the commonly pasted commands save a snapshot.
-for directory in backup-data bin etc/ssl/certs usr/local/bin var/lib/quorate; do
+for directory in backup-data bin etc/ssl/certs usr/local/bin var/backups/quorate var/lib/quorate; do
     mkdir -p "$root/$directory"
 done
 mkdir -m 1777 "$root/tmp"
-chmod 700 "$root/var/lib/quorate"
+chmod 700 "$root/var/backups/quorate" "$root/var/lib/quorate"
 
 bin=$root/usr/local/bin
 for program in quorate quoratectl; do

@@ -45,9 +45,10 @@ initialClusterState: ""
 autoCompactionMode: ""
 autoCompactionRetention: ""
 logLevel: info
-# One JSON line on stdout for each write, administrative change and refused request; see docs/reference/audit.md.
+# One JSON line for each write, administrative change and refused request; see docs/reference/audit.md.
 auditLog:
-  enabled: false
+  # By default each member keeps the log in /bitnami/etcd/audit. true writes it to stdout instead, and false turns it off.
+  enabled: ""
   reads: false
   # Limit the logged reads and writes to these key prefixes and users.
   prefixes: []
@@ -66,7 +67,7 @@ existingConfigmap: ""
 # Quorate only.
 quorumLoss:
   # manual: wait for an operator. auto: continue from a survivor, else from a backup, else empty.
-  # By default auto with disasterRecovery or without persistence, and manual otherwise.
+  # By default auto without persistence, and manual otherwise.
   policy: ""
   after: 1m
 
@@ -125,6 +126,9 @@ auth:
     certFilename: cert.pem
     certKeyFilename: key.pem
     caFilename: ""
+    # Quorate only. Without verified peer TLS, a pod joins with the key join-password of this Secret. By default it is
+    # generated once; under `helm template`, root's password serves instead.
+    joinSecret: ""
 
 ## Storage
 
@@ -150,26 +154,19 @@ volumePermissions:
 
 ## Backups
 
-# Scheduled backups, and their automatic restore after the loss of all data.
+# One backup store for all members, with its own schedule. Without it, each member keeps backups on its volume.
 disasterRecovery:
   enabled: false
+  # The members take the backups. There is no CronJob, so the values that describe its pods have no effect.
   cronjob:
-    schedule: "*/30 * * * *"
-    # Quorate only. When to take incremental backups between the full ones, for example "* * * * *".
+    # When to take full backups: a cron expression in UTC, or a duration. By default every 24 hours.
+    schedule: ""
+    # Quorate only. When to take incremental backups between the full ones. By default every minute; 0 takes none.
     incrementalSchedule: ""
     # Full backups to keep besides the newest, each with its incremental backups.
-    snapshotHistoryLimit: 1
-    # Finished jobs to keep.
-    historyLimit: 1
+    snapshotHistoryLimit: 6
     snapshotsDir: /snapshots
-    # By default the members' service account, without its token.
-    serviceAccountName: ""
-    podLabels: {}
-    podAnnotations: {}
-    nodeSelector: {}
-    tolerations: []
-    resources: {}
-  # Used unless backupStore.url is set. The job and all members mount it.
+  # Used unless backupStore.url is set. All members mount it.
   pvc:
     existingClaim: ""
     size: 2Gi
@@ -180,6 +177,8 @@ disasterRecovery:
 
 # Quorate only. See docs/guide/backup.md.
 backupStore:
+  # Without url and disasterRecovery, each member keeps backups in /bitnami/etcd/backups. false takes no backups then.
+  local: true
   # s3://bucket/prefix, az://container/prefix or gs://bucket/prefix, instead of disasterRecovery.pvc.
   url: ""
   # Its keys become variables, such as AWS_ACCESS_KEY_ID, and files in /etc/quorate/backup.

@@ -61,6 +61,12 @@ spec:
               value: $(POD_NAME)
             - name: ETCD_DATA_DIR
               value: /var/lib/quorate/data
+            - name: ETCD_AUDIT_LOG
+              value: /var/lib/quorate/audit/audit.log
+            - name: ETCD_BACKUP_TO
+              value: /var/lib/quorate/backups
+            - name: ETCD_BACKUP_FLAGS
+              value: --spool-dir=/var/lib/quorate/backup-spool
             - name: ETCD_RESTORE_FILE
               value: /var/lib/quorate/restore.db
             - name: ETCD_INITIAL_CLUSTER_TOKEN

@@ -26,7 +26,7 @@ pub const CASES: [(&str, fn()); 23] = [
     ("exposes_the_peer_port_to_members_only", exposes_the_peer_port_to_members_only),
     ("has_the_documented_alerts", has_the_documented_alerts),
     ("names_a_job_that_etcds_alerts_select", names_a_job_that_etcds_alerts_select),
-    ("writes_an_audit_log_only_on_request", writes_an_audit_log_only_on_request),
+    ("keeps_an_audit_log_unless_told_otherwise", keeps_an_audit_log_unless_told_otherwise),
     ("published_chart_names_the_published_image", published_chart_names_the_published_image),
     ("refuses_unsafe_values_by_name", refuses_unsafe_values_by_name),
     (
@@ -38,7 +38,10 @@ pub const CASES: [(&str, fn()); 23] = [
         "takes_bitnamis_defaults_and_a_password_of_digits",
         takes_bitnamis_defaults_and_a_password_of_digits,
     ),
-    ("schedules_incremental_backups_on_request", schedules_incremental_backups_on_request),
+    (
+        "members_take_backups_on_the_schedule_of_the_values",
+        members_take_backups_on_the_schedule_of_the_values,
+    ),
     ("takes_the_values_of_milvus", takes_the_values_of_milvus),
     ("takes_the_values_of_apisix", takes_the_values_of_apisix),
     ("takes_the_values_of_mayastor", takes_the_values_of_mayastor),
@@ -61,7 +64,14 @@ const REFUSED: [&[(&str, &str)]; 3] = [
         ("podManagementPolicy=OrderedReady", "podManagementPolicy"),
         ("extraEnvVars[0].name=ETCD_CFG_CERT_FILE", "extraEnvVars"),
         ("startFromSnapshot.enabled=true", "startFromSnapshot.snapshotFilename"),
-        ("backupStore.url=s3://bucket", "backupStore.url"),
+        (
+            "backupStore.url=s3://bucket,networkPolicy.allowExternalEgress=false",
+            "networkPolicy.extraEgress",
+        ),
+        (
+            "disasterRecovery.cronjob.serviceAccountName=other",
+            "disasterRecovery.cronjob.serviceAccountName",
+        ),
     ],
     &[
         (
@@ -77,7 +87,7 @@ const REFUSED: [&[(&str, &str)]; 3] = [
             "disasterRecovery.enabled=true,disasterRecovery.cronjob.command={a}",
             "disasterRecovery.cronjob.command",
         ),
-        ("backupStore.encryptTo={age1}", "backupStore.identityFilename"),
+        ("quorumLoss.policy=auto,backupStore.encryptTo={age1}", "backupStore.identityFilename"),
         ("initialClusterState=existing", "initialClusterState"),
         (
             "startFromSnapshot.enabled=true,startFromSnapshot.snapshotFilename=a",
@@ -171,12 +181,9 @@ fn exposes_the_peer_port_to_members_only() {
     let it = render(&[&values("everything")]);
     let ports = items(&named(&it, "Service", "x-etcd")["spec"]["ports"]);
     assert!(ports.iter().all(|port| port["targetPort"] != "peer"), "a load balancer has it");
-    let job = &it.one("CronJob")["spec"]["jobTemplate"]["spec"]["template"];
-    for client in [job, it.one("Pod")] {
-        let (labels, name) = (&client["metadata"]["labels"], "app.kubernetes.io/name");
-        assert_ne!(labels[name], it.labels()[name], "it would count as a member");
-        assert_eq!(labels["x-etcd-client"], "true");
-    }
+    let (labels, name) = (&it.one("Pod")["metadata"]["labels"], "app.kubernetes.io/name");
+    assert_ne!(labels[name], it.labels()[name], "the test's pod would count as a member");
+    assert_eq!(labels["x-etcd-client"], "true");
 }
 
 fn has_the_documented_alerts() {
@@ -389,18 +396,26 @@ fn never_gives_its_role_to_the_default_account() {
     assert_eq!(it.one("RoleBinding")["subjects"][0]["name"], "x-etcd");
 }
 
-fn schedules_incremental_backups_on_request() {
-    let values =
-        "--set=disasterRecovery.enabled=true,disasterRecovery.cronjob.incrementalSchedule=@hourly";
-    let it = render(&[NO_AUTH, values]);
-    let job = |name| {
-        let spec = &named(&it, "CronJob", name)["spec"];
-        let words =
-            items(&spec["jobTemplate"]["spec"]["template"]["spec"]["containers"][0]["args"]);
-        json!([spec["schedule"], words.iter().any(|word| word == "--incremental")])
+fn members_take_backups_on_the_schedule_of_the_values() {
+    let backups = |values: &str| {
+        let it = render(&[NO_AUTH, &format!("--set={values}")]);
+        assert_eq!(it.all("CronJob").count(), 0);
+        let environment = it.environment();
+        assert_eq!(environment["ETCD_QUORUM_LOSS_POLICY"], "manual", "{values}");
+        let words = ["ETCD_BACKUP_TO", "ETCD_BACKUP_FLAGS"]
+            .map(|name| environment.get(name).cloned().unwrap_or_default());
+        words.join("").replace("--spool-dir=/bitnami/etcd/backup-spool", "")
     };
-    assert_eq!(job("x-etcd-snapshotter"), json!(["*/30 * * * *", false]));
-    assert_eq!(job("x-etcd-incremental"), json!(["@hourly", true]));
+    assert_eq!(backups("disasterRecovery.cronjob.schedule=@daily"), "/bitnami/etcd/backups");
+    assert_eq!(backups("backupStore.local=false"), "");
+    assert_eq!(backups("backupStore.url=s3://bucket"), "s3://bucket --only-leader");
+    assert_eq!(
+        backups(
+            "disasterRecovery.enabled=true,disasterRecovery.cronjob.schedule=*/30 * * * *,\
+             disasterRecovery.cronjob.incrementalSchedule=0,disasterRecovery.cronjob.snapshotHistoryLimit=1"
+        ),
+        "/snapshots --only-leader --keep=2 --full-every=*/30 * * * * --incremental-every=0"
+    );
 }
 
 fn takes_the_values_of_milvus() {
@@ -418,8 +433,13 @@ fn takes_the_values_of_apisix() {
     assert_eq!(it.pod()["securityContext"]["runAsUser"], 1001);
 }
 
-fn writes_an_audit_log_only_on_request() {
-    assert!(!render(&[NO_AUTH]).environment().contains_key("ETCD_AUDIT_LOG"));
+fn keeps_an_audit_log_unless_told_otherwise() {
+    assert_eq!(render(&[NO_AUTH]).environment()["ETCD_AUDIT_LOG"], "/bitnami/etcd/audit/audit.log");
+    assert!(
+        !render(&[NO_AUTH, "--set=auditLog.enabled=false"])
+            .environment()
+            .contains_key("ETCD_AUDIT_LOG")
+    );
     let it = render(&[NO_AUTH, "--set=auditLog.enabled=true,auditLog.prefixes={/a/,/b/}"]);
     let environment = it.environment();
     let names = ["ETCD_AUDIT_LOG", "ETCD_AUDIT_LOG_READS", "ETCD_AUDIT_LOG_PREFIXES"];

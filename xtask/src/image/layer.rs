@@ -10,8 +10,8 @@ use tar::{Builder, EntryType};
 use super::UID;
 use crate::release::tree::header;
 
-/// The only directory that the unprivileged user owns. A new Docker volume mounted there gets the same owner.
-const HOME: &str = "var/lib/quorate";
+/// The only directories that the unprivileged user owns. A new Docker volume mounted there gets the same owner.
+const OWNED: [&str; 2] = ["var/lib/quorate", "var/backups/quorate"];
 /// Permissions and the sticky bit; nothing is setuid or setgid.
 const MODE_MASK: u32 = 0o1777;
 
@@ -29,7 +29,7 @@ fn append_below(tar: &mut Builder<Vec<u8>>, root: &Path, directory: &Path) -> io
         let mode = metadata.mode() & MODE_MASK;
         if metadata.is_dir() {
             let mut header = header(EntryType::Directory, mode, 0);
-            if path == Path::new(HOME) {
+            if OWNED.map(Path::new).contains(&path.as_path()) {
                 header.set_uid(UID);
                 header.set_gid(UID);
             }

@@ -28,7 +28,7 @@ autoCompactionMode: ""
 autoCompactionRetention: ""
 logLevel: info
 auditLog:
-  enabled: false
+  enabled: ""
   reads: false
   prefixes: []
   users: []
@@ -79,6 +79,7 @@ auth:
     certFilename: cert.pem
     certKeyFilename: key.pem
     caFilename: ""
+    joinSecret: ""
 persistence:
   enabled: true
   size: 8Gi
@@ -97,17 +98,10 @@ volumePermissions:
 disasterRecovery:
   enabled: false
   cronjob:
-    schedule: "*/30 * * * *"
+    schedule: ""
     incrementalSchedule: ""
-    snapshotHistoryLimit: 1
-    historyLimit: 1
+    snapshotHistoryLimit: 6
     snapshotsDir: /snapshots
-    serviceAccountName: ""
-    podLabels: {}
-    podAnnotations: {}
-    nodeSelector: {}
-    tolerations: []
-    resources: {}
   pvc:
     existingClaim: ""
     size: 2Gi
@@ -115,6 +109,7 @@ disasterRecovery:
     subPath: ""
     accessModes: [ReadWriteMany]
 backupStore:
+  local: true
   url: ""
   existingSecret: ""
   instanceCredentials: false

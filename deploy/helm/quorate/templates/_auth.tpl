@@ -44,6 +44,14 @@ The namespace is tried first because its user may be unable to read anything els
 secretKeyRef: {name: {{ include "quorate.passwordSecret" . | quote }}, key: {{ include "quorate.passwordKey" . | quote }}}
 {{- end -}}
 
+{{/* The Secret with which a pod proves that it may join. A verified peer certificate needs none. */}}
+{{- define "quorate.joinSecret" -}}
+{{- if (include "quorate.tls" (list . "peer") | fromYaml).secret -}}
+{{- else if .Values.auth.peer.joinSecret }}{{ include "quorate.render" (list . .Values.auth.peer.joinSecret) }}
+{{- else if include "quorate.seesCluster" . }}{{ include "quorate.fullname" . }}-join
+{{- end -}}
+{{- end -}}
+
 {{- define "quorate.hasJwt" -}}
 {{- $token := .Values.auth.token -}}
 {{- if and $token.enabled (ne (toString $token.type) "simple") -}}

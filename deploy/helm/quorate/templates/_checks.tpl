@@ -78,6 +78,10 @@ auth.{{ $side }}.certManager.issuerRef: TLS is off; set auth.{{ $side }}.secureT
 auth.{{ $side }}.existingSecret: without access to Kubernetes (helm template, Argo CD) a generated certificate would change at each render; set it, or auth.{{ $side }}.certManager.issuerRef
 {{- end }}
 {{- end }}
+{{- $hasProof := or (include "quorate.tls" (list . "peer") | fromYaml).secret (include "quorate.joinSecret" .) (include "quorate.hasAuth" .) }}
+{{- if and .Values.auth.client.secureTransport (or .Values.auth.client.enableAuthentication .Values.auth.client.caFilename) (not $hasProof) }}
+auth.peer.joinSecret: clients need certificates, so a joining pod needs a secret, and without access to Kubernetes (helm template, Argo CD) a generated one would change at each render; name a Secret with the key join-password
+{{- end }}
 {{- with include "quorate.missingDnsNames" . }}
 {{- if not (include "quorate.clientCa" $) }}
 auth.client.extraDnsNames: the generated certificate lacks{{ . }}, and its CA's key was not kept; delete the Secret {{ include "quorate.fullname" $ }}-client-tls to get a new CA, and give that to all clients
@@ -103,9 +107,17 @@ startFromSnapshot.existingClaim: name the claim that holds the snapshot or backu
 initialClusterState: with "existing", no member restores startFromSnapshot; remove it
 {{- end }}
 {{- end }}
-{{- if .Values.disasterRecovery.enabled }}
-{{- if .Values.disasterRecovery.cronjob.command }}
-disasterRecovery.cronjob.command: members restore only the backups of quoratectl backup; remove this value
+{{- if include "quorate.sharedStore" . }}
+{{- $job := .Values.disasterRecovery.cronjob }}
+{{- if $job.command }}
+disasterRecovery.cronjob.command: the members take the backups, with quoratectl backup; remove this value
+{{- end }}
+{{- if and .Values.backupStore.url $job.serviceAccountName (ne (toString $job.serviceAccountName) (include "quorate.serviceAccountName" .)) }}
+disasterRecovery.cronjob.serviceAccountName: the members take the backups; let their service account write to the bucket, and remove this value
+{{- end }}
+{{- $policy := .Values.networkPolicy }}
+{{- if and .Values.backupStore.url $policy.enabled (not $policy.allowExternalEgress) (not $policy.extraEgress) }}
+networkPolicy.extraEgress: the members take the backups, and must reach the bucket; add a rule for it
 {{- end }}
 {{- if and (eq (include "quorate.quorumLossPolicy" .) "auto") (eq (toString .Values.initialClusterState) "existing") }}
 initialClusterState: with "existing", members never restore a backup by themselves; remove it, or set quorumLoss.policy=manual
@@ -113,8 +125,6 @@ initialClusterState: with "existing", members never restore a backup by themselv
 {{- if and (eq (include "quorate.quorumLossPolicy" .) "auto") .Values.backupStore.encryptTo (not .Values.backupStore.identityFilename) }}
 backupStore.identityFilename: members cannot restore encrypted backups without the private key; set it, or quorumLoss.policy=manual
 {{- end }}
-{{- else if .Values.backupStore.url }}
-backupStore.url: no backups are scheduled; set disasterRecovery.enabled
 {{- end }}
 {{- if and .Values.backupStore.identityFilename (not .Values.backupStore.existingSecret) }}
 backupStore.identityFilename: it names a key of backupStore.existingSecret; set that too

@@ -1,8 +1,7 @@
 {{/* The member's environment, placement and probes. */}}
 
 {{- define "quorate.quorumLossPolicy" -}}
-{{- $isAuto := or .Values.disasterRecovery.enabled (not .Values.persistence.enabled) -}}
-{{- .Values.quorumLoss.policy | default ($isAuto | ternary "auto" "manual") -}}
+{{- .Values.quorumLoss.policy | default (.Values.persistence.enabled | ternary "manual" "auto") -}}
 {{- end -}}
 
 {{/* The name of the ConfigMap with the configuration file, if there is one. */}}
@@ -54,13 +53,16 @@
 {{- if or (not $hasFile) .Values.image.debug (ne .Values.logLevel "info") }}
 - {name: ETCD_LOG_LEVEL, value: {{ if .Values.image.debug }}debug{{ else }}{{ .Values.logLevel }}{{ end }}}
 {{- end }}
-{{- if (.Values.auditLog).enabled }}
-- {name: ETCD_AUDIT_LOG, value: stdout}
-- {name: ETCD_AUDIT_LOG_READS, value: {{ .Values.auditLog.reads | default false | quote }}}
-{{- with .Values.auditLog.prefixes }}
+{{- $audit := .Values.auditLog | default dict }}
+{{- if ne (toString $audit.enabled) "false" }}
+- {name: ETCD_AUDIT_LOG, value: {{ if $audit.enabled }}stdout{{ else }}/bitnami/etcd/audit/audit.log{{ end }}}
+{{- if or $audit.enabled $audit.reads }}
+- {name: ETCD_AUDIT_LOG_READS, value: {{ $audit.reads | default false | quote }}}
+{{- end }}
+{{- with $audit.prefixes }}
 - {name: ETCD_AUDIT_LOG_PREFIXES, value: {{ join "," . | quote }}}
 {{- end }}
-{{- with .Values.auditLog.users }}
+{{- with $audit.users }}
 - {name: ETCD_AUDIT_LOG_USERS, value: {{ join "," . | quote }}}
 {{- end }}
 {{- end }}
@@ -82,6 +84,7 @@
 {{- end }}
 {{- include "quorate.authEnv" . }}
 {{- include "quorate.tlsEnv" . }}
+{{- include "quorate.backupEnv" . }}
 {{- include "quorate.restoreEnv" . }}
 {{- /* For kubectl exec. A certificate from an existing Secret may not cover the loopback address. */}}
 {{- $isExisting := eq (include "quorate.tls" (list . "client") | fromYaml).source "existing" }}
@@ -100,6 +103,9 @@
 {{- end }}
 {{- if and (include "quorate.hasAuth" .) (ne (toString .Values.auth.rbac.followSecret) "false") }}
 - {name: QUORATE_FOLLOW_ROOT_PASSWORD, value: "true"}
+{{- end }}
+{{- if include "quorate.joinSecret" . }}
+- {name: ETCD_JOIN_PASSWORD_FILE, value: /etc/quorate/join/join-password}
 {{- end }}
 {{- if include "quorate.hasJwt" . }}
 {{- with .Values.auth.token }}
@@ -132,11 +138,32 @@
 {{- end }}
 {{- end -}}
 
+{{- define "quorate.backupEnv" -}}
+{{- $store := .Values.backupStore }}
+{{- $shared := include "quorate.sharedStore" . }}
+{{- if or $shared (ne (toString $store.local) "false") }}
+{{- $flags := list "--spool-dir=/bitnami/etcd/backup-spool" }}
+{{- if $shared }}{{ $flags = append $flags "--only-leader" }}{{ end }}
+{{- if .Values.disasterRecovery.enabled }}
+{{- $job := .Values.disasterRecovery.cronjob }}
+{{- $flags = append $flags (printf "--keep=%d" (add1 $job.snapshotHistoryLimit)) }}
+{{- with $job.schedule }}{{ $flags = append $flags (print "--full-every=" .) }}{{ end }}
+{{- if or $job.incrementalSchedule (eq (toString $job.incrementalSchedule) "0") }}
+{{- $flags = append $flags (print "--incremental-every=" $job.incrementalSchedule) }}
+{{- end }}
+{{- end }}
+{{- range $store.encryptTo }}{{ $flags = append $flags (print "--encrypt-to=" .) }}{{ end }}
+{{- if $store.instanceCredentials }}{{ $flags = append $flags "--instance-credentials" }}{{ end }}
+- {name: ETCD_BACKUP_TO, value: {{ $shared | default "/bitnami/etcd/backups" | quote }}}
+- {name: ETCD_BACKUP_FLAGS, value: {{ join " " $flags | quote }}}
+{{- end }}
+{{- end -}}
+
 {{- define "quorate.restoreEnv" -}}
 {{- $start := .Values.startFromSnapshot }}
 - {name: ETCD_RESTORE_FILE, value: /bitnami/etcd/restore.db}
-{{- if .Values.disasterRecovery.enabled }}
-- {name: ETCD_RESTORE_FROM, value: {{ include "quorate.backupStore" . | quote }}}
+{{- with include "quorate.sharedStore" . }}
+- {name: ETCD_RESTORE_FROM, value: {{ quote . }}}
 {{- end }}
 {{- if not $start.enabled }}
 {{- else if $start.backupStore }}
@@ -148,7 +175,7 @@
 - {name: ETCD_START_FROM_SNAPSHOT, value: "yes"}
 - {name: ETCD_INIT_SNAPSHOT_FILENAME, value: {{ quote $start.snapshotFilename }}}
 {{- end }}
-{{- if or .Values.disasterRecovery.enabled (and $start.enabled $start.backupStore) }}
+{{- if or (include "quorate.sharedStore" .) (and $start.enabled $start.backupStore) }}
 {{- if .Values.backupStore.instanceCredentials }}
 - {name: ETCD_RESTORE_INSTANCE_CREDENTIALS, value: "true"}
 {{- end }}

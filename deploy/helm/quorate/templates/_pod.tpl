@@ -1,4 +1,4 @@
-{{/* The parts that the pods of members, backup jobs and tests share. */}}
+{{/* The parts that the pods of members and tests share. */}}
 
 {{/* Parent charts name an image of etcd in their own defaults. It has no `boot`, so the chart's image replaces it. */}}
 {{- define "quorate.namesEtcdImage" -}}
@@ -131,8 +131,11 @@ app.kubernetes.io/instance: {{ (first .).Release.Name | quote }}
 {{- end }}
 {{- end -}}
 
-{{- define "quorate.backupStore" -}}
-{{- .Values.backupStore.url | default .Values.disasterRecovery.cronjob.snapshotsDir -}}
+{{/* The backup store of all members, if there is one. */}}
+{{- define "quorate.sharedStore" -}}
+{{- if .Values.backupStore.url }}{{ .Values.backupStore.url }}
+{{- else if .Values.disasterRecovery.enabled }}{{ .Values.disasterRecovery.cronjob.snapshotsDir }}
+{{- end -}}
 {{- end -}}
 
 {{- define "quorate.hasBackupClaim" -}}

@@ -10,6 +10,14 @@ kind: Secret
 data:
   etcd-root-password: {{ include "quorate.rootPassword" . | default (b64dec $stored) | default (randAlphaNum 32) | b64enc | quote }}
 {{- end }}
+{{- if and (include "quorate.joinSecret" .) (not .Values.auth.peer.joinSecret) }}
+---
+apiVersion: v1
+kind: Secret
+{{ include "quorate.metadata" (dict "root" . "suffix" "-join") }}
+data:
+  join-password: {{ get (include "quorate.storedSecret" (list . "-join") | fromYaml) "join-password" | default (randAlphaNum 32 | b64enc) | quote }}
+{{- end }}
 {{- $key := .Values.auth.token.privateKey }}
 {{- $stored := get (include "quorate.storedSecret" (list . "-jwt-token") | fromYaml) $key.filename }}
 {{- /* A stored key stays without authentication too: etcd's pods mount it during a takeover. */}}

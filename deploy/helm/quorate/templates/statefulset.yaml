@@ -105,6 +105,9 @@ spec:
             {{- if $hasPasswordFile }}
             - {name: password, mountPath: /opt/bitnami/etcd/secrets, readOnly: true}
             {{- end }}
+            {{- if include "quorate.joinSecret" . }}
+            - {name: join, mountPath: /etc/quorate/join, readOnly: true}
+            {{- end }}
             {{- if include "quorate.hasJwt" . }}
             - {name: token-key, mountPath: /opt/bitnami/etcd/certs/token, readOnly: true}
             {{- end }}
@@ -140,6 +143,9 @@ spec:
         {{- end }}
         {{- if $hasPasswordFile }}
         {{- include "quorate.secretVolume" (list . "password" (include "quorate.passwordSecret" .)) | nindent 8 }}
+        {{- end }}
+        {{- with include "quorate.joinSecret" . }}
+        {{- include "quorate.secretVolume" (list $ "join" .) | nindent 8 }}
         {{- end }}
         {{- if include "quorate.hasJwt" . }}
         {{- $secret := include "quorate.render" (list . (.Values.auth.token.privateKey.existingSecret | default (print $name "-jwt-token"))) }}

@@ -22,7 +22,7 @@ persistentVolumeClaimRetentionPolicy: {enabled: true, whenScaled: Delete}
 volumePermissions: {enabled: true}
 disasterRecovery:
   enabled: true
-  cronjob: {podAnnotations: {a: b}, nodeSelector: {disk: ssd}}
+  cronjob: {schedule: "0 3 * * *", nodeSelector: {disk: ssd}}
   pvc: {subPath: etcd}
 backupStore: {existingSecret: keys, encryptTo: [age1example], identityFilename: key.txt, instanceCredentials: true}
 startFromSnapshot: {enabled: true, existingClaim: old, snapshotFilename: db}

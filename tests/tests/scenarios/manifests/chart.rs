@@ -58,6 +58,29 @@ pub async fn the_chart_serves_no_anonymous_client(kubelet: Kubelet) {
     }
 }
 
+pub async fn the_chart_traces_and_undoes_a_deletion(kubelet: Kubelet) {
+    let set = install(&kubelet, &format!("auth.rbac.rootPassword={PASSWORD}")).await;
+    for pod in &set.pods {
+        pod.configure(|spec| spec.root_password = Some(PASSWORD));
+        pod.set_env("ETCD_BCRYPT_COST", 4);
+    }
+    set.healthy().await;
+    let (pod, ctl) = (&set.pods[1], format!("quoratectl --user root:{PASSWORD}"));
+    pod.logs("stored full").await;
+    run(pod, &format!("{ctl} put app/greeting hello && {ctl} del app/ --prefix")).await;
+    let search = "quoratectl audit --key app/greeting --deletes /bitnami/etcd/audit/* | grep ' root .*DeleteRange'";
+    until("the deletion is logged", async || {
+        pod.exec(&["sh", "-c", search]).await.status.success().then_some(())
+    })
+    .await;
+    run(
+        pod,
+        &format!("{ctl} backup restore --from /bitnami/etcd/backups --undo --prefix app/ --yes"),
+    )
+    .await;
+    run(&set.pods[0], &format!("{ctl} get app/greeting | grep hello")).await;
+}
+
 /// Runs until it is dropped. A connection that waits for the client port gets the member's first response.
 async fn never_serves_anonymous_clients(pod: &Pod) {
     loop {
