@@ -21,7 +21,7 @@ class Case(Namespace):
         user = f"--user root:{self.secret('x-etcd', 'etcd-root-password')}"
         ctl = lambda pod, words: self.sh(f"kubectl exec x-etcd-{pod} -- etcdctl {user} --dial-timeout=20s {words}")
         # The value stands for a new release: it replaces every pod.
-        self.sh(guide.take("upgrade.md")[0].replace("\n", " --set auditLog.enabled=true\n", 1))
+        self.sh(guide.take("upgrade.md")[0].replace("\n", " --set logLevel=warn\n", 1))
         ctl(0, "put app/greeting hello")
         self.sh(*guide.take("Save a snapshot"), "quoratectl snapshot status backup.db; rm backup.db")
         address = self.sh("kubectl get service x-etcd -o jsonpath={.spec.clusterIP}")
@@ -29,6 +29,10 @@ class Case(Namespace):
         now = self.sh(back_up, "date -u +%FT%T.%NZ").split()[-1]
         ctl(1, "del app/greeting")
         assert {"DeleteRange", "root"} <= set(self.sh(*guide.take("audit.md")).split())
+        assert "wrote 1 of 1" in self.sh(*guide.take("Undo a deletion"))
+        assert ctl(2, "get app/greeting") == "app/greeting\nhello\n"
+        assert "Nothing to do" in self.sh(f"kubectl exec x-etcd-0 -- quoratectl {user} status")
+        ctl(1, "del app/greeting")
 
         claim = "kubectl get pvc data-x-etcd-2 -o jsonpath={.metadata.uid}"
         before = self.sh(claim)

@@ -10,7 +10,7 @@ use crate::docker::host::{self, Host};
 const TAG: &str = concat!("quorate:", env!("CARGO_PKG_VERSION"));
 
 /// A checkout in which `cargo xtask image` yields the image under test.
-const CHECKOUT: &str = r#"ln -s "$DEPLOY" deploy
+const CHECKOUT: &str = r#"ln -sfn "$DEPLOY" deploy
 export QUORATE_IMAGE=$IMAGE COMPOSE_PROJECT_NAME=$ID
 cargo() { [ "$*" = "xtask image" ] && echo "$ARCHIVE"; }
 "#;
@@ -21,11 +21,27 @@ pub async fn guide_runs_as_printed() {
         host.port(variable);
     }
     fs::write(host.path("override.yaml"), OVERRIDE).expect("it is writable");
-    let compose = guide
-        .take("Compose")
-        .replace("docker compose", host::compose().expect("else it is skipped"))
-        .replace("compose.yaml", "compose.yaml -f override.yaml");
-    assert!(host.sh(&format!("{CHECKOUT}{compose}")).await.ends_with("\nOK"));
+    let compose = |script: String| {
+        let script = script.replace("docker compose", host::compose().expect("else it is skipped"));
+        format!("{CHECKOUT}{}", script.replace("compose.yaml", "compose.yaml -f override.yaml"))
+    };
+    assert!(host.sh(&compose(guide.take("members with Compose"))).await.ends_with("\nOK"));
+    let published = host.sh("for n in 1 2 3; do docker port $ID-etcd$n; done").await;
+    assert!(
+        published.lines().all(|line| line.starts_with("2379/tcp -> 127.0.0.1:")),
+        "{published}"
+    );
+    host.sh("docker exec $ID-etcd1 etcdctl put app/greeting hello").await;
+    host.until("docker exec $ID-etcd2 etcdctl del app/greeting").await;
+    let found = host
+        .until(&format!("{} | grep DeleteRange", compose(guide.take("audit.md")).trim_end()))
+        .await;
+    assert!(found.contains("127.0.0.1"), "{found}");
+    host.until(&compose(guide.take("Undo a deletion"))).await;
+    assert_eq!(
+        host.sh("docker exec $ID-etcd1 etcdctl get app/greeting").await,
+        "app/greeting\nhello"
+    );
 
     let own = |script: String| {
         let script = script.replace(TAG, "$IMAGE").replace(":2379:2379", ":$CLIENT:2379");

@@ -19,7 +19,10 @@ async fn guide_for_one_host_runs_as_printed() {
     let on_host = |script: &str| lab.run_on(HOSTS[0], script);
     lab.run(&guide.take("Build a release"));
     lab.run("scp target/release-archive/*.deb 10.0.0.1:");
-    assert_has(&on_host(&guide.take("Install the package")), &["Nothing to do"]);
+    assert_has(
+        &on_host(&guide.take("Install the package").replace("health", "health 2>&1")),
+        &["is healthy"],
+    );
     on_host("quoratectl put app/greeting hello");
     assert_has(&on_host(&guide.take("Manage the service")), &["active (running)"]);
     on_host(&guide.take("upgrade.md"));
@@ -28,7 +31,10 @@ async fn guide_for_one_host_runs_as_printed() {
     let archive = concat!("quorate-", env!("CARGO_PKG_VERSION"), "-linux-*.tar.gz");
     lab.run(&format!(r#"scp "$(dirname "$QUORATE_TEST_PACKAGE")"/{archive} 10.0.0.2:"#));
     lab.run_on(HOSTS[1], &guide.take("Install the archive"));
-    assert_has(&lab.run_on(HOSTS[1], "quoratectl status"), &["Nothing to do"]);
+    assert_has(
+        &lab.run_on(HOSTS[1], "quoratectl status || true"),
+        &["1 of 1 members reachable", "has no backup"],
+    );
 }
 
 async fn guide_for_securing_by_hand_runs_as_printed() {

@@ -111,8 +111,7 @@ async fn deletion_is_traced_and_undone(lab: &Lab, guide: &mut Recipes) {
     let search = guide.take("audit.md");
     let found = lab.until(&format!("{{ {search} }} | grep DeleteRange")).await;
     assert_has(&found, &[" app ", "10.0.0.100"]);
-    assert_has(&lab.try_run(&guide.take("Find the revision")).unwrap_err(), &["--revision 2"]);
-    lab.run_as_root(&guide.take("Write the keys back"));
+    lab.run(&guide.take("Undo a deletion"));
     assert_eq!(lab.run_as_root("quoratectl get app/greeting"), GREETING);
 }
 
