@@ -74,7 +74,8 @@ pub fn related_applications_keep_working(juju: Version) {
     etcd.model.drain().unwrap();
     anonymous.run(&["--user", "root:second", "get", "key"]).unwrap();
     assert_refused(&anonymous, &["--user", &root, "get", "key"], "authentication failed");
-    assert_refused(&related[0], &["get", "key"], "permission denied");
+    related[0].run(&["get", "key"]).expect_err("the user is deleted, and its certificate revoked");
+    assert!(users(&etcd, "etcd/0")["users"].get("root.client").is_none());
 
     // The backup is older than authentication, and no hook runs on the Juju leader before the checks.
     let follower = etcd.others(&etcd.juju_leader()).remove(0);
