@@ -49,7 +49,7 @@ pub(crate) struct Marker {
     pub(crate) cluster: HexId,
     #[serde(default)]
     pub(crate) members: Vec<ProcessIdentity>,
-    /// Empty unless the cluster was bootstrapped through this witness.
+    /// Empty unless the cluster was bootstrapped through this witness, and one of them has not started yet.
     #[serde(default, rename = "founders")]
     pub(crate) initial_members: Vec<InitialMember>,
     /// A revision that the cluster has reached.

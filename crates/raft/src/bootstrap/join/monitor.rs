@@ -314,7 +314,16 @@ fn renewed(mut own: Marker, known: Option<&Marker>) -> Result<Marker, MarkerErro
     let Some(known) = known else { return Ok(own) };
     let urls: Vec<String> = known.peer_urls().collect();
     if known.cluster == own.cluster {
-        own.initial_members.clone_from(&known.initial_members);
+        // An incarnation proves who a member is, and more people may read a witness than the keys. So the list stays
+        // only while an initial member has yet to start, which it needs the list for.
+        let is_awaited = |initial: &marker::InitialMember| {
+            own.members
+                .iter()
+                .any(|member| member.name.is_empty() && member.is_at(&initial.peer_urls))
+        };
+        if known.initial_members.iter().any(is_awaited) {
+            own.initial_members.clone_from(&known.initial_members);
+        }
     } else if !own.supersedes(known.cluster.0)
         && !own.members.iter().any(|member| member.is_at(&urls))
     {
@@ -337,6 +346,26 @@ fn renewed(mut own: Marker, known: Option<&Marker>) -> Result<Marker, MarkerErro
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn incarnations_leave_the_witness_once_every_initial_member_has_started() {
+        let peer_urls = vec!["http://a:2380".to_owned()];
+        let initial = marker::InitialMember {
+            id: HexId(1),
+            peer_urls: peer_urls.clone(),
+            incarnation: [7; 16],
+        };
+        let known = Marker { initial_members: vec![initial], ..Marker::default() };
+        let listed = |name: &str| {
+            let members =
+                vec![ProcessIdentity { name: name.to_owned(), peer_urls: peer_urls.clone() }];
+            renewed(Marker { members, ..Marker::default() }, Some(&known))
+                .unwrap()
+                .initial_members
+                .len()
+        };
+        assert_eq!(["", "a"].map(listed), [1, 0]);
+    }
 
     #[test]
     fn force_stays_consumed_under_a_leader_without_the_flag() {
