@@ -257,12 +257,20 @@ pub async fn undo_finds_the_last_deletion_in_the_cluster_or_in_an_older_chain(se
 
     // The newest chain begins after the deletion.
     fixture.run("del app/b");
+    let saved = fixture.put("other 1");
     fixture.back_up("incremental");
-    fixture.put("other 1");
+    fixture.run(&format!("compaction {saved} --physical"));
+    fixture.run("backup create --to STORE");
+    assert_has(&fixture.run(UNDO), "wrote 1 of 1");
+
+    // No backup has this deletion, and the one before it must not be undone in its place.
+    let saved = fixture.back_up("incremental")["revision"].clone();
+    fixture.run("del app/a");
     fixture.run(&format!("compaction {} --physical", fixture.put("other 2")));
     fails(&fixture, UNDO, "is compacted");
     fixture.back_up("full");
-    assert_has(&fixture.run(UNDO), "wrote 1 of 1");
+    fails(&fixture, UNDO, &format!("--revision {saved} restores"));
+    fixture.run(&format!("{UNDO} --revision {saved}"));
     assert_eq!(contents(&fixture), "app/a 1 app/b 2 app/c 3");
     fixture.refuses(&format!("{UNDO} --line 1"), "--undo chooses the backup itself");
 }

@@ -23,7 +23,7 @@ pub struct Restore {
     store: Origin,
     #[command(flatten)]
     selection: Selection,
-    /// Directory for downloaded backups; by default on the disk of the data directory, TMPDIR with --into-cluster, or a directory store itself with --undo
+    /// Directory for downloaded backups; by default on the disk of the data directory, TMPDIR with --into-cluster, or an unencrypted directory store itself with --undo
     #[arg(long, value_name = "path")]
     spool_dir: Option<PathBuf>,
     #[command(flatten)]
@@ -58,7 +58,12 @@ impl Restore {
             selection = &whole_chains;
             // This runs beside a member, often on its disk.
             store = store.with_headroom(Headroom::Automatic);
-            place = place.or_else(|| store.directory().map(PathBuf::from));
+            // Decrypted data must not reach the store.
+            if place.is_none()
+                && !store.catalog().await?.entries.iter().any(|it| it.encoding.is_encrypted())
+            {
+                place = store.directory().map(PathBuf::from);
+            }
         }
         let place = place.unwrap_or_else(std::env::temp_dir);
         let download = Download {

@@ -18,6 +18,8 @@ use crate::session::target::Target;
 /// How often to check whether a full backup is due, when incremental backups are off. Also the longest pause after a
 /// failure.
 const FULL_CHECK_EVERY: Duration = Duration::from_secs(60);
+/// The pause after the first failure, as while a member starts. It doubles with each further one.
+const FAILURE_PAUSE_MIN: Duration = Duration::from_secs(2);
 /// Minimum checks per `--full-every` period. A backup's time is later than the check that started it, so with one check
 /// per period every second backup would be skipped.
 const FULL_CHECKS_MIN: u32 = 10;
@@ -144,7 +146,7 @@ impl Run {
     }
 
     async fn rounds(&self, runner: &mut Runner<'_>, target: &Target) {
-        let mut said = None;
+        let (mut said, mut failure_pause) = (None, FAILURE_PAUSE_MIN);
         loop {
             let (began, mut pause) = (Instant::now(), self.pause());
             let connect = async { Ok::<_, Failure>(target.open().await?.into()) };
@@ -159,7 +161,10 @@ impl Run {
                 );
             }
             if problem.is_some() {
-                pause = pause.min(FULL_CHECK_EVERY);
+                pause = pause.min(began.elapsed() + failure_pause);
+                failure_pause = FULL_CHECK_EVERY.min(failure_pause * 2);
+            } else {
+                failure_pause = FAILURE_PAUSE_MIN;
             }
             said = problem;
             while timeout(SPACE_CHECK_EVERY, sleep(pause.saturating_sub(began.elapsed())))

@@ -55,6 +55,10 @@ pub async fn run(
     let cluster = ClusterState::read(&session, &options.prefix).await?;
     let catalog = download.store.catalog().await?;
     let (revision, Downloaded { last, mut full, mut increments }, lost) = if options.is_undo {
+        if let Some(newest) = catalog.newest_of(cluster.id) {
+            let origin = download.store.lineage_of(&catalog, newest.line).await?;
+            check_origin(&session, options, cluster.id, &origin).await?;
+        }
         let history = target.open().await?.into();
         let (revision, chain) =
             undo::fetch(&history, download, &catalog, (options, revision), &cluster).await?;

@@ -25,12 +25,29 @@ pub async fn fetch(
             cluster.id
         )));
     };
+    if newest.revision > cluster.revision {
+        return Err(Failure::Other(format!(
+            "{newest} is ahead of the cluster, so it is of another history; check --from and --endpoints"
+        )));
+    }
     if let Some(revision) = revision.filter(|revision| *revision > cluster.revision) {
         let text =
             format!("revision {revision} is in the future: the cluster is at {}", cluster.revision);
         return Err(Failure::Other(text));
     }
+    // The history after this revision has been searched.
+    let mut searched = None;
     for (age, end) in catalog.chain_ends(newest.line).into_iter().enumerate() {
+        if let Some(searched) =
+            searched.filter(|searched| revision.is_none() && *searched > end.revision)
+        {
+            let last = end.revision;
+            return Err(Failure::Other(format!(
+                "revisions {} to {searched} were compacted before a backup had them, and may hold the last deletion; \
+                 --revision {last} restores the keys from before them",
+                last + 1
+            )));
+        }
         let mut chain = download.chain(catalog, &catalog.chain(end)?).await?;
         let mut last = end.revision;
         if age == 0 && revision.is_none_or(|revision| revision > last) {
@@ -62,13 +79,15 @@ pub async fn fetch(
             }
             return Ok((revision.min(last), chain));
         }
+        searched = Some(compacted);
     }
     Err(Failure::Other(match revision {
         Some(revision) => {
             format!("revision {revision} is older than all backups (see backup list)")
         }
         None => format!(
-            "neither the backups nor the cluster's history have a deletion under the prefix {}; check --prefix",
+            "neither the backups nor the cluster's history have a deletion under the prefix {}; check --prefix. For one \
+ from before a restore or recovery, use --into-cluster and --line",
             quoted(&options.prefix)
         ),
     }))
