@@ -1,4 +1,4 @@
-//! Gives root the new password when its Kubernetes Secret changes, because backup jobs log in with that Secret.
+//! Gives root the new password when its Kubernetes Secret changes, because clients log in with that Secret.
 //!
 //! The member notes hashes of the Secret's last passwords, and follows only a new one. So an unchanged Secret never
 //! overwrites a password that an operator has set, and `helm rollback` does not make a retired password valid again.
@@ -23,7 +23,7 @@ const NOTED_MAX: usize = 10;
 
 /// The kind of the operator wait that this module reports.
 const WAIT: &str = "root_password";
-const DIFFERS: &str = "root's password differs from its Secret, so backup jobs cannot log in; put \
+const DIFFERS: &str = "root's password differs from its Secret, so its users cannot log in; put \
     the current password into the Secret, or set the Secret's with etcdctl user passwd root";
 
 /// The Secret and root's hash at the last comparison. bcrypt runs again only when one of them changes.

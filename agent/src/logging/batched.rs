@@ -4,7 +4,7 @@
 use std::fs::{File, OpenOptions};
 use std::io;
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -45,11 +45,16 @@ impl BatchedLog {
             LogOutput::Stderr => (Box::new(Stream(io::stderr())), PIPE_BATCH_BYTES),
             LogOutput::Stdout => (Box::new(Stream(io::stdout())), PIPE_BATCH_BYTES),
             LogOutput::Journal => (Box::new(Journal::open()?), 0),
-            LogOutput::File(path) => match open_private(path)? {
-                file if file.metadata()?.is_file() => {
+            LogOutput::File(path) => match open_private(path) {
+                Err(error) if is_disk_full(&error) => (
+                    Box::new(PendingFile { path: path.clone(), rotation, file: None }),
+                    BATCH_BYTES,
+                ),
+                Err(error) => return Err(error),
+                Ok(file) if file.metadata()?.is_file() => {
                     (Box::new(RotatingFile::open(path, rotation)?), BATCH_BYTES)
                 }
-                device => (Box::new(Stream(device)), PIPE_BATCH_BYTES),
+                Ok(device) => (Box::new(Stream(device)), PIPE_BATCH_BYTES),
             },
         };
         // Only the queue's limit in bytes applies.
@@ -74,7 +79,10 @@ impl BatchedLog {
             LogOutput::File(path) => {
                 let directory = linux::files::directory_of(path);
                 let is_new = !directory.exists();
-                open_private(path).and_then(|_| std::fs::remove_file(path))?;
+                match open_private(path) {
+                    Err(error) if is_disk_full(&error) => return Ok(()),
+                    opened => opened.and_then(|_| std::fs::remove_file(path))?,
+                }
                 if is_new { std::fs::remove_dir(directory) } else { Ok(()) }
             }
         }
@@ -97,6 +105,31 @@ impl BatchedLog {
         // The timeout also covers the wait for a blocking thread.
         let _ = tokio::time::timeout(FLUSH_MAX, flushing).await;
     }
+}
+
+/// A file that a full disk has kept from being created. The member starts without it, and each write tries again.
+struct PendingFile {
+    path: PathBuf,
+    rotation: LogRotation,
+    file: Option<RotatingFile>,
+}
+
+impl Sink for PendingFile {
+    fn write(&mut self, line: Line<'_>) -> io::Result<()> {
+        if let Some(file) = &mut self.file {
+            return file.write(line);
+        }
+        open_private(&self.path)?;
+        self.file.insert(RotatingFile::open(&self.path, self.rotation)?).write(line)
+    }
+
+    fn sink_error(&mut self) -> Option<String> {
+        self.file.as_mut()?.sink_error()
+    }
+}
+
+fn is_disk_full(error: &io::Error) -> bool {
+    matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded)
 }
 
 /// Creates the file's directory too, but no further parents: those may be on a disk that is not mounted.

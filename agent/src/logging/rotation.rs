@@ -96,7 +96,11 @@ impl RotatingFile {
     }
 
     fn rotate(&mut self) -> io::Result<()> {
-        fs::rename(&self.names.path, self.names.unused(SystemTime::now()))?;
+        match fs::rename(&self.names.path, self.names.unused(SystemTime::now())) {
+            // The last attempt has renamed the file, and then failed to create the next one.
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+            renamed => renamed?,
+        }
         self.file = like(&self.file)?.append(true).open(&self.names.path)?;
         self.bytes = 0;
         self.clean_up();

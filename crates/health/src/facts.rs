@@ -56,6 +56,8 @@ pub struct Facts<M> {
     pub certificates: Vec<(M, Validity)>,
     /// For each member that reported them, the limits that need attention.
     pub limits: Vec<(M, LimitCounts)>,
+    /// Self-healing members that have nothing to prove that they may join again.
+    pub without_join_proof: Vec<M>,
     /// For each member that reported them, the ports that ask for no credentials.
     pub open_ports: Vec<(M, OpenPorts)>,
     /// Set if the cluster is known to have no recent backup.
@@ -147,6 +149,7 @@ impl<M> Default for Facts<M> {
             progress: Vec::new(),
             certificates: Vec::new(),
             limits: Vec::new(),
+            without_join_proof: Vec::new(),
             open_ports: Vec::new(),
             missing_backup: None,
             now_s: 0,

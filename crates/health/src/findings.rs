@@ -66,6 +66,8 @@ pub enum Finding<M> {
     Limit(M, LimitCounts),
     /// The learner has caught up, and the cluster can commit its promotion.
     Promotable(M),
+    /// The cluster demands a proof from a joining member, and this member has none for the day that it loses its disk.
+    NoJoinProof(M),
     /// Anyone on the network can use these ports of the member. Only a warning, because a firewall may protect them.
     OpenPort(M, OpenPorts),
     /// The cluster has no recent backup.
@@ -144,6 +146,7 @@ pub fn findings<M: Clone + PartialEq>(mut facts: Facts<M>) -> Vec<Finding<M>> {
             }
         }
     }
+    found.extend(facts.without_join_proof.into_iter().map(Finding::NoJoinProof));
     facts.open_ports.retain(|(_, ports)| !ports.is_empty());
     found.extend(
         facts.open_ports.into_iter().map(|(member, ports)| Finding::OpenPort(member, ports)),
@@ -196,6 +199,7 @@ impl<M> Finding<M> {
             Self::Certificate { .. } => FindingKind::Certificate,
             Self::Limit(..) => FindingKind::Limit,
             Self::Promotable(_) => FindingKind::Promotable,
+            Self::NoJoinProof(_) => FindingKind::NoJoinProof,
             Self::OpenPort(..) => FindingKind::OpenPort,
             Self::NoBackup(_) => FindingKind::NoBackup,
         }
@@ -225,6 +229,7 @@ impl<M> Finding<M> {
             | Self::MemoryLow(member, _)
             | Self::Certificate { member, .. }
             | Self::Limit(member, _)
+            | Self::NoJoinProof(member)
             | Self::OpenPort(member, _)
             | Self::Promotable(member) => std::slice::from_ref(member),
         }

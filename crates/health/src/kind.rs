@@ -60,6 +60,7 @@ kinds! {
     Certificate = "certificate", Healthy;
     Limit = "limit", Healthy;
     Promotable = "promotable", Healthy;
+    NoJoinProof = "no_join_proof", Healthy;
     OpenPort = "open_port", Healthy;
     NoBackup = "no_backup", Healthy;
 }

@@ -30,7 +30,7 @@ pub use impairment::Impairment;
 pub use kind::FindingKind;
 pub use large_index::LargeIndex;
 pub use limit_counts::LimitCounts;
-pub use open_ports::OpenPorts;
+pub use open_ports::{OpenPorts, join_proof_advice};
 pub use stop::{StopVerdict, VoterState, may_stop};
 pub use voter_set::{VoterSet, quorum_size};
 pub use window::{PREVIOUS_RELEASE, is_outdated};

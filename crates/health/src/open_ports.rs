@@ -31,3 +31,11 @@ impl OpenPorts {
         )
     }
 }
+
+/// One line with the remedy for [`Finding::NoJoinProof`](crate::Finding::NoJoinProof).
+pub fn join_proof_advice(member: &str) -> String {
+    format!(
+        "member {member} cannot rejoin by itself if it loses its data, because clients need credentials: give every \
+         member the same --join-password-file, or peer certificates"
+    )
+}

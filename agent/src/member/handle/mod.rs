@@ -68,6 +68,8 @@ pub struct Member {
     pub slow_lines: Limiter,
     /// The ports that other machines reach without a certificate.
     pub reachable_ports: ::health::OpenPorts,
+    /// The member joins by itself after the loss of its data, with neither a password nor a verified certificate.
+    pub rejoins_without_proof: bool,
     /// Decides whether a joining member needs a proof.
     pub join_guard: Option<Arc<dyn raft::JoinGuard>>,
     /// Opens watch streams.
@@ -169,6 +171,7 @@ impl Member {
             cluster_token: None,
             reachable_ports: ::health::OpenPorts::default(),
             join_guard: None,
+            rejoins_without_proof: false,
             platform: channel::channel(raft::Platform::default()).1,
             blocks_rollout: Arc::default(),
             stop: channel::Sender::new(false),
@@ -198,12 +201,19 @@ impl Member {
 
     /// The ports on which anyone on the network gets all keys.
     pub fn open_ports(&self) -> ::health::OpenPorts {
-        let demands_proof =
-            self.join_guard.as_ref().is_some_and(|guard| guard.demands_proof(&self.store));
         ::health::OpenPorts {
             client: self.reachable_ports.client && !self.store.auth_is_enabled(),
-            peer: self.reachable_ports.peer && !demands_proof,
+            peer: self.reachable_ports.peer && !self.demands_join_proof(),
         }
+    }
+
+    /// Whether the other members would refuse this one after the loss of its data, if their settings are the same.
+    pub fn lacks_join_proof(&self) -> bool {
+        self.rejoins_without_proof && self.demands_join_proof() && self.node.members().len() > 1
+    }
+
+    fn demands_join_proof(&self) -> bool {
+        self.join_guard.as_ref().is_some_and(|guard| guard.demands_proof(&self.store))
     }
 
     /// The number of voters and the desired size; `None` if no size is known.

@@ -73,6 +73,9 @@ pub struct Report {
     /// The member's ports that ask for no credentials.
     #[serde(skip_serializing_if = "OpenPorts::is_empty")]
     pub open_ports: OpenPorts,
+    /// The member could not prove that it may join again.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub lacks_join_proof: bool,
 }
 
 /// The outcome of requesting a member's report.
@@ -128,6 +131,7 @@ impl Report {
             .map(Box::new),
             limits: crate::member::status::limit_report::counts(member),
             open_ports: member.open_ports(),
+            lacks_join_proof: member.lacks_join_proof(),
         }
     }
 

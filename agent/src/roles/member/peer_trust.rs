@@ -60,6 +60,15 @@ fn demands_certificates(side: &Side) -> bool {
     side.shown.is_some() && (side.names_users || side.trusted_ca.is_some())
 }
 
+/// Whether the member joins by itself, and has neither a password nor a peer certificate that is verified.
+pub(super) fn rejoins_without_proof(config: &Config) -> bool {
+    let has_password =
+        config.auth.root_password.is_some() || config.auth.join_password_file.is_some();
+    let has_certificate = config.certificates.peer.as_ref().is_some_and(demands_certificates)
+        && config.urls.advertise_peer.iter().all(Url::speaks_tls);
+    (config.join.is_some() || config.boot.is_on) && !has_password && !has_certificate
+}
+
 /// The ports that other machines reach without a certificate.
 pub(super) fn reachable_ports(config: &Config) -> OpenPorts {
     let is_open = |url: &Url, side: &Option<Side>| {

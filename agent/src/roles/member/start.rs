@@ -148,6 +148,7 @@ pub async fn start(
     member.recorder = recorder;
     member.reachable_ports = peer_trust::reachable_ports(&config);
     member.join_guard = join_guard;
+    member.rejoins_without_proof = peer_trust::rejoins_without_proof(&config);
     member.platform = platform;
     member.blocks_rollout = lifecycle.blocks_rollout().clone();
     member.cluster_token.clone_from(&config.boot.token);

@@ -116,6 +116,7 @@ fn lines(finding: Finding<u64>, cluster: &ClusterStatus) -> Vec<String> {
     let when = if can_commit { "" } else { "once there is a leader, " };
     match finding {
         Finding::Limit(id, counts) => vec![counts.advice(&name(id))],
+        Finding::NoJoinProof(id) => vec![health::join_proof_advice(&name(id))],
         Finding::OpenPort(id, ports) => vec![ports.advice(&name(id))],
         Finding::NoBackup(missing) => vec![missing.advice().to_owned()],
         Finding::NoQuorum(_) => vec![no_quorum(cluster)],

@@ -83,6 +83,7 @@ fn message(
         Finding::BackupShortage(_, shortage) => shortage.advice(name),
         Finding::MemoryLow(_, index) => index.advice(&format!("member {name}")),
         Finding::Limit(_, counts) => counts.advice(name),
+        Finding::NoJoinProof(_) => health::join_proof_advice(name),
         Finding::OpenPort(_, ports) => ports.advice(name),
         Finding::NoBackup(missing) => missing.advice().to_owned(),
         Finding::WrongSize(size) => wrong_size(*size),
@@ -208,6 +209,7 @@ mod tests {
                 FindingKind::Certificate => ("member b", "replace it"),
                 FindingKind::Limit => ("member b", "quoratectl limit list"),
                 FindingKind::Promotable => ("learner b", "member promote 2"),
+                FindingKind::NoJoinProof => ("member b", "--join-password-file"),
                 FindingKind::OpenPort => ("ports of member b", "enable authentication"),
                 FindingKind::NoBackup => ("no backup", "backup run"),
             };

@@ -201,6 +201,7 @@ impl SurveyedMember {
             facts.large_indexes.push((named.clone(), **index));
         }
         facts.limits.push((named.clone(), report.limits));
+        facts.without_join_proof.extend(report.lacks_join_proof.then(|| named.clone()));
         facts.open_ports.push((named.clone(), report.open_ports));
         if let Some(not_after_s) = report.certificate_ends_s {
             facts.certificates.push((named.clone(), Validity { not_before_s: None, not_after_s }));

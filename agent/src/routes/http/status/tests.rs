@@ -32,6 +32,7 @@ fn report() -> Report {
         large_index: None,
         limits: health::LimitCounts::default(),
         open_ports: health::OpenPorts::default(),
+        lacks_join_proof: false,
     }
 }
 
