@@ -55,7 +55,7 @@ pub(crate) fn undo_deletion(unit: &Unit, parameters: &Parameters) -> Outcome {
     let mut quoratectl = connected(unit)?;
     quoratectl.add_identity(&unit.tools.config_get()?)?;
     unit.show_progress(&format!("searching the backups in {}", quoratectl.store));
-    let report = quoratectl.undo(&prefix, revision, is_dry_run).map_err(BackupError::from)?;
+    let report = quoratectl.undo(prefix, revision, is_dry_run).map_err(BackupError::from)?;
     Ok(results([("output", report.trim_end().to_owned())]))
 }
 

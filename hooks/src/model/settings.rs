@@ -268,6 +268,15 @@ fn tls_variables(
     if verifies_clients && !options.extra_args.iter().any(is_crl_flag) {
         variables.push(("ETCD_CLIENT_CRL_FILE", paths.client_crl().display().to_string()));
     }
+    // Without a name to check, the peer port accepts the relations' certificates too.
+    let is_peer_crl_flag =
+        |word: &String| word.trim_start_matches('-').starts_with("peer-crl-file");
+    if verifies_clients
+        && security.member_name.is_none()
+        && !options.extra_args.iter().any(is_peer_crl_flag)
+    {
+        variables.push(("ETCD_PEER_CRL_FILE", paths.client_crl().display().to_string()));
+    }
     variables
 }
 

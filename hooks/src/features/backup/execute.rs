@@ -54,7 +54,11 @@ pub(super) fn run(
     service.reload_manager()?;
     service.start()?;
     if wanted != state.started_with {
-        *state = BackupState { started_with: wanted, ..BackupState::default() };
+        *state = BackupState {
+            started_with: wanted,
+            is_local: state.is_local,
+            ..BackupState::default()
+        };
     }
     Ok(())
 }

@@ -55,6 +55,12 @@ pub(crate) fn reconcile(
         Err(error @ BackupError::Incomplete { .. }) => {
             Ok(Some((Status::Waiting, error.to_string())))
         }
+        Err(BackupError::File(error) | BackupError::Hook(Error::File(error))) if state.is_local => {
+            Ok(Some((
+                Status::Active,
+                BackupText::Failing { problem: &error.to_string() }.to_string(),
+            )))
+        }
         Err(BackupError::Hook(error)) => Err(error),
         // The service keeps running with the last good settings.
         Err(error) => Ok(Some((Status::Blocked, error.to_string()))),
@@ -75,13 +81,13 @@ fn run_schedule(
         integrators.iter().try_for_each(|integrator| integrator.request(unit))?;
     }
     let Some(settings) = &outcome.settings else { return Ok(()) };
+    state.is_local = integrators.is_empty() && read::directory(&facts.config)?.is_none();
     let mut quoratectl = Quoratectl::with_integrators(unit, &facts.config, &integrators)?;
     let Some(schedule) = Schedule::read(&facts.config)? else {
         return Ok(execute::end(unit, state)?);
     };
     quoratectl.log_in(facts, &settings.client_url)?;
     execute::run(unit, &quoratectl, &schedule, state)?;
-    state.is_local = quoratectl.is_local;
     let Some(agent) = outcome.agent.as_ref().filter(|agent| agent.is_ready && !agent.is_learner)
     else {
         return Ok(());

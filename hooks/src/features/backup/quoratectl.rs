@@ -83,8 +83,6 @@ pub struct Quoratectl<'a> {
     unit: &'a Unit,
     /// A directory, or a URL such as `s3://bucket/prefix`.
     pub store: String,
-    /// No store is configured, so `store` is this unit's own directory.
-    pub(super) is_local: bool,
     pub(super) variables: Variables,
     /// Fingerprints of the files that the environment variables refer to.
     pub(super) fingerprints: String,
@@ -107,9 +105,7 @@ impl<'a> Quoratectl<'a> {
         config: &Config,
         integrators: &[Integrator],
     ) -> Result<Self, BackupError> {
-        let directory = read::directory(config)?;
-        let is_local = directory.is_none() && integrators.is_empty();
-        let Bucket { url: store, variables, file } = match (directory, integrators) {
+        let Bucket { url: store, variables, file } = match (read::directory(config)?, integrators) {
             (None, []) => {
                 let path = unit.paths.local_backups();
                 files::make_private_folder(&path)?;
@@ -126,14 +122,8 @@ impl<'a> Quoratectl<'a> {
                 return Err(BackupError::TwoRelations { first, second });
             }
         };
-        let mut this = Self {
-            unit,
-            store,
-            is_local,
-            variables,
-            fingerprints: String::new(),
-            encrypt_to: None,
-        };
+        let mut this =
+            Self { unit, store, variables, fingerprints: String::new(), encrypt_to: None };
         match file {
             Some(file) => this.set_file(file.variable, STORE_FILE, &file.text)?,
             None => files::remove(&unit.paths.backup_settings().join(STORE_FILE))?,
