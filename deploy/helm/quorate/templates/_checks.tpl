@@ -109,6 +109,9 @@ initialClusterState: with "existing", no member restores startFromSnapshot; remo
 {{- end }}
 {{- if include "quorate.sharedStore" . }}
 {{- $job := .Values.disasterRecovery.cronjob }}
+{{- if include "quorate.runsPreviousRelease" . }}
+image.tag: members of 0.6 take no backups, and this chart has no CronJob; remove this value
+{{- end }}
 {{- if $job.command }}
 disasterRecovery.cronjob.command: the members take the backups, with quoratectl backup; remove this value
 {{- end }}

@@ -4,6 +4,10 @@
 {{- .Values.quorumLoss.policy | default (.Values.persistence.enabled | ternary "manual" "auto") -}}
 {{- end -}}
 
+{{- define "quorate.runsPreviousRelease" -}}
+{{- if regexMatch "^v?0\\.6\\.0($|-)" (toString .Values.image.tag) }}true{{ end -}}
+{{- end -}}
+
 {{/* The name of the ConfigMap with the configuration file, if there is one. */}}
 {{- define "quorate.configurationMap" -}}
 {{- if .Values.existingConfigmap }}{{ include "quorate.render" (list . .Values.existingConfigmap) }}
@@ -54,7 +58,8 @@
 - {name: ETCD_LOG_LEVEL, value: {{ if .Values.image.debug }}debug{{ else }}{{ .Values.logLevel }}{{ end }}}
 {{- end }}
 {{- $audit := .Values.auditLog | default dict }}
-{{- if ne (toString $audit.enabled) "false" }}
+{{- /* A member of 0.6 would not fit the files to its volume. */}}
+{{- if or $audit.enabled (and (ne (toString $audit.enabled) "false") (not (include "quorate.runsPreviousRelease" .))) }}
 - {name: ETCD_AUDIT_LOG, value: {{ if $audit.enabled }}stdout{{ else }}/bitnami/etcd/audit/audit.log{{ end }}}
 {{- if or $audit.enabled $audit.reads }}
 - {name: ETCD_AUDIT_LOG_READS, value: {{ $audit.reads | default false | quote }}}
