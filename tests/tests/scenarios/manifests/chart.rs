@@ -58,7 +58,7 @@ pub async fn the_chart_serves_no_anonymous_client(kubelet: Kubelet) {
     }
 }
 
-pub async fn the_chart_traces_and_undoes_a_deletion(kubelet: Kubelet) {
+pub async fn the_chart_is_closed_and_undoes_a_deletion(kubelet: Kubelet) {
     let set = install(&kubelet, &format!("auth.rbac.rootPassword={PASSWORD}")).await;
     for pod in &set.pods {
         pod.configure(|spec| spec.root_password = Some(PASSWORD));
@@ -79,6 +79,15 @@ pub async fn the_chart_traces_and_undoes_a_deletion(kubelet: Kubelet) {
     )
     .await;
     run(&set.pods[0], &format!("{ctl} get app/greeting | grep hello")).await;
+
+    assert!(pod.client().range(read("app/greeting")).await.is_err());
+    let stranger = kubelet.pod("stranger", Spec { is_written_to: false, ..Spec::member() });
+    stranger.set_env("ETCD_INITIAL_CLUSTER_STATE", "existing");
+    stranger.set_env("ETCD_JOIN_SEEDS", format!("http://{}:2380", pod.ip()));
+    stranger.start();
+    pod.logs("it has proved no password").await;
+    stranger.delete();
+    run(pod, &format!("test $({ctl} member list | wc -l) = 3")).await;
 }
 
 /// Runs until it is dropped. A connection that waits for the client port gets the member's first response.

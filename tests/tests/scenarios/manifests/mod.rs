@@ -30,7 +30,7 @@ pub fn register(list: &mut List) {
     cases!(
         list.run_unless(71, no_helm()),
         chart::the_chart_serves_no_anonymous_client,
-        chart::the_chart_traces_and_undoes_a_deletion,
+        chart::the_chart_is_closed_and_undoes_a_deletion,
         chart::the_chart_restores_only_without_a_cluster
     );
 }
