@@ -125,7 +125,7 @@ _quorate() {
 
     case "${cmd}" in
         quorate)
-            opts="-h --name --data-dir --wal-dir --snapshot-count --heartbeat-interval --election-timeout --listen-peer-urls --listen-client-urls --listen-client-http-urls --memory-mlock --quota-backend-bytes --backend-batch-interval --backend-batch-limit --max-txn-ops --max-request-bytes --max-concurrent-streams --grpc-keepalive-min-time --grpc-keepalive-interval --grpc-keepalive-timeout --socket-reuse-port --enable-grpc-gateway --feature-gates --initial-advertise-peer-urls --initial-cluster --initial-cluster-state --initial-cluster-token --advertise-client-urls --discovery --discovery-token --discovery-endpoints --discovery-dial-timeout --discovery-request-timeout --discovery-insecure-skip-tls-verify --discovery-cert --discovery-key --discovery-cacert --discovery-user --discovery-password --discovery-fallback --discovery-proxy --discovery-srv --discovery-srv-name --strict-reconfig-check --pre-vote --auto-compaction-retention --auto-compaction-mode --admin-socket --agent-dead-after --agent-exit-on-refuse --agent-pause --agent-time-scale --audit-log --audit-log-prefixes --audit-log-reads --audit-log-rotation-config-json --audit-log-users --backup-cert-cn --bootstrap-policy --client-cert-optional --shed-clients --cluster-size --join-seeds --join-seeds-file --kubernetes-service-account-dir --kubernetes-statefulset --lease-checkpoint-interval --other-peers-client-urls --quorum-loss-after --quorum-loss-policy --quota-compaction --restore-from --restore-from-optional --restore-file --initial-backup --initial-backup-flags --restore-line --restore-identity-file --restore-instance-credentials --self-healing --value-cache-bytes --witness --metrics --listen-metrics-urls --log-outputs --log-level --log-format --enable-log-rotation --log-rotation-config-json --warning-unary-request-duration --corrupt-check-time --compact-hash-check-time --compaction-batch-limit --compaction-sleep-interval --watch-progress-notify-interval --warning-apply-duration --max-learners --downgrade-check-time --snapshot-catchup-entries --cert-file --key-file --client-cert-auth --client-crl-file --client-cert-allowed-hostname --trusted-ca-file --auto-tls --peer-cert-file --peer-key-file --peer-client-cert-auth --peer-client-cert-file --peer-client-key-file --peer-trusted-ca-file --peer-cert-allowed-cn --peer-cert-allowed-hostname --peer-auto-tls --peer-crl-file --peer-skip-client-san-verification --self-signed-cert-validity --cipher-suites --tls-min-version --tls-max-version --cors --host-whitelist --auth-token --bcrypt-cost --auth-token-ttl --force-new-cluster --config-file --version --help boot check admin recover discovery archive snapshot gateway grpc-proxy"
+            opts="-h --name --data-dir --wal-dir --snapshot-count --heartbeat-interval --election-timeout --listen-peer-urls --listen-client-urls --listen-client-http-urls --memory-mlock --quota-backend-bytes --backend-batch-interval --backend-batch-limit --max-txn-ops --max-request-bytes --max-concurrent-streams --grpc-keepalive-min-time --grpc-keepalive-interval --grpc-keepalive-timeout --socket-reuse-port --enable-grpc-gateway --feature-gates --initial-advertise-peer-urls --initial-cluster --initial-cluster-state --initial-cluster-token --advertise-client-urls --discovery --discovery-token --discovery-endpoints --discovery-dial-timeout --discovery-request-timeout --discovery-insecure-skip-tls-verify --discovery-cert --discovery-key --discovery-cacert --discovery-user --discovery-password --discovery-fallback --discovery-proxy --discovery-srv --discovery-srv-name --strict-reconfig-check --pre-vote --auto-compaction-retention --auto-compaction-mode --admin-socket --agent-dead-after --agent-exit-on-refuse --agent-pause --agent-time-scale --audit-log --audit-log-prefixes --audit-log-reads --audit-log-rotation-config-json --audit-log-users --backup-cert-cn --backup-flags --backup-to --bootstrap-policy --client-cert-optional --shed-clients --cluster-size --join-password-file --join-seeds --join-seeds-file --join-without-proof --kubernetes-service-account-dir --kubernetes-statefulset --lease-checkpoint-interval --other-peers-client-urls --quorum-loss-after --quorum-loss-policy --quota-compaction --restore-from --restore-from-optional --restore-file --initial-backup --initial-backup-flags --restore-line --restore-identity-file --restore-instance-credentials --self-healing --value-cache-bytes --witness --metrics --listen-metrics-urls --log-outputs --log-level --log-format --enable-log-rotation --log-rotation-config-json --warning-unary-request-duration --corrupt-check-time --compact-hash-check-time --compaction-batch-limit --compaction-sleep-interval --watch-progress-notify-interval --warning-apply-duration --max-learners --downgrade-check-time --snapshot-catchup-entries --cert-file --key-file --client-cert-auth --client-crl-file --client-cert-allowed-hostname --trusted-ca-file --auto-tls --peer-cert-file --peer-key-file --peer-client-cert-auth --peer-client-cert-file --peer-client-key-file --peer-trusted-ca-file --peer-cert-allowed-cn --peer-cert-allowed-hostname --peer-auto-tls --peer-crl-file --peer-skip-client-san-verification --self-signed-cert-validity --cipher-suites --tls-min-version --tls-max-version --cors --host-whitelist --auth-token --bcrypt-cost --auth-token-ttl --force-new-cluster --config-file --version --help boot check admin recover discovery archive snapshot gateway grpc-proxy"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 1 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -466,6 +466,20 @@ _quorate() {
                     fi
                     return 0
                     ;;
+                --backup-flags)
+                    COMPREPLY=("${cur}")
+                    if [[ "${BASH_VERSINFO[0]}" -ge 4 ]]; then
+                        compopt -o nospace
+                    fi
+                    return 0
+                    ;;
+                --backup-to)
+                    COMPREPLY=("${cur}")
+                    if [[ "${BASH_VERSINFO[0]}" -ge 4 ]]; then
+                        compopt -o nospace
+                    fi
+                    return 0
+                    ;;
                 --bootstrap-policy)
                     COMPREPLY=($(compgen -W "unanimous majority witness force never" -- "${cur}"))
                     return 0
@@ -474,6 +488,21 @@ _quorate() {
                     COMPREPLY=("${cur}")
                     if [[ "${BASH_VERSINFO[0]}" -ge 4 ]]; then
                         compopt -o nospace
+                    fi
+                    return 0
+                    ;;
+                --join-password-file)
+                    local oldifs
+                    if [ -n "${IFS+x}" ]; then
+                        oldifs="$IFS"
+                    fi
+                    IFS=$'\n'
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    if [ -n "${oldifs+x}" ]; then
+                        IFS="$oldifs"
+                    fi
+                    if [[ "${BASH_VERSINFO[0]}" -ge 4 ]]; then
+                        compopt -o filenames
                     fi
                     return 0
                     ;;
@@ -1554,7 +1583,7 @@ _quorate() {
             return 0
             ;;
         quorate__subcmd__boot)
-            opts="-h --name --data-dir --wal-dir --snapshot-count --heartbeat-interval --election-timeout --listen-peer-urls --listen-client-urls --listen-client-http-urls --memory-mlock --quota-backend-bytes --backend-batch-interval --backend-batch-limit --max-txn-ops --max-request-bytes --max-concurrent-streams --grpc-keepalive-min-time --grpc-keepalive-interval --grpc-keepalive-timeout --socket-reuse-port --enable-grpc-gateway --feature-gates --initial-advertise-peer-urls --initial-cluster --initial-cluster-state --initial-cluster-token --advertise-client-urls --discovery --discovery-token --discovery-endpoints --discovery-dial-timeout --discovery-request-timeout --discovery-insecure-skip-tls-verify --discovery-cert --discovery-key --discovery-cacert --discovery-user --discovery-password --discovery-fallback --discovery-proxy --discovery-srv --discovery-srv-name --strict-reconfig-check --pre-vote --auto-compaction-retention --auto-compaction-mode --admin-socket --agent-dead-after --agent-exit-on-refuse --agent-pause --agent-time-scale --audit-log --audit-log-prefixes --audit-log-reads --audit-log-rotation-config-json --audit-log-users --backup-cert-cn --bootstrap-policy --client-cert-optional --shed-clients --cluster-size --join-seeds --join-seeds-file --kubernetes-service-account-dir --kubernetes-statefulset --lease-checkpoint-interval --other-peers-client-urls --quorum-loss-after --quorum-loss-policy --quota-compaction --restore-from --restore-from-optional --restore-file --initial-backup --initial-backup-flags --restore-line --restore-identity-file --restore-instance-credentials --self-healing --value-cache-bytes --witness --metrics --listen-metrics-urls --log-outputs --log-level --log-format --enable-log-rotation --log-rotation-config-json --warning-unary-request-duration --corrupt-check-time --compact-hash-check-time --compaction-batch-limit --compaction-sleep-interval --watch-progress-notify-interval --warning-apply-duration --max-learners --downgrade-check-time --snapshot-catchup-entries --cert-file --key-file --client-cert-auth --client-crl-file --client-cert-allowed-hostname --trusted-ca-file --auto-tls --peer-cert-file --peer-key-file --peer-client-cert-auth --peer-client-cert-file --peer-client-key-file --peer-trusted-ca-file --peer-cert-allowed-cn --peer-cert-allowed-hostname --peer-auto-tls --peer-crl-file --peer-skip-client-san-verification --self-signed-cert-validity --cipher-suites --tls-min-version --tls-max-version --cors --host-whitelist --auth-token --bcrypt-cost --auth-token-ttl --force-new-cluster --config-file --version --help"
+            opts="-h --name --data-dir --wal-dir --snapshot-count --heartbeat-interval --election-timeout --listen-peer-urls --listen-client-urls --listen-client-http-urls --memory-mlock --quota-backend-bytes --backend-batch-interval --backend-batch-limit --max-txn-ops --max-request-bytes --max-concurrent-streams --grpc-keepalive-min-time --grpc-keepalive-interval --grpc-keepalive-timeout --socket-reuse-port --enable-grpc-gateway --feature-gates --initial-advertise-peer-urls --initial-cluster --initial-cluster-state --initial-cluster-token --advertise-client-urls --discovery --discovery-token --discovery-endpoints --discovery-dial-timeout --discovery-request-timeout --discovery-insecure-skip-tls-verify --discovery-cert --discovery-key --discovery-cacert --discovery-user --discovery-password --discovery-fallback --discovery-proxy --discovery-srv --discovery-srv-name --strict-reconfig-check --pre-vote --auto-compaction-retention --auto-compaction-mode --admin-socket --agent-dead-after --agent-exit-on-refuse --agent-pause --agent-time-scale --audit-log --audit-log-prefixes --audit-log-reads --audit-log-rotation-config-json --audit-log-users --backup-cert-cn --backup-flags --backup-to --bootstrap-policy --client-cert-optional --shed-clients --cluster-size --join-password-file --join-seeds --join-seeds-file --join-without-proof --kubernetes-service-account-dir --kubernetes-statefulset --lease-checkpoint-interval --other-peers-client-urls --quorum-loss-after --quorum-loss-policy --quota-compaction --restore-from --restore-from-optional --restore-file --initial-backup --initial-backup-flags --restore-line --restore-identity-file --restore-instance-credentials --self-healing --value-cache-bytes --witness --metrics --listen-metrics-urls --log-outputs --log-level --log-format --enable-log-rotation --log-rotation-config-json --warning-unary-request-duration --corrupt-check-time --compact-hash-check-time --compaction-batch-limit --compaction-sleep-interval --watch-progress-notify-interval --warning-apply-duration --max-learners --downgrade-check-time --snapshot-catchup-entries --cert-file --key-file --client-cert-auth --client-crl-file --client-cert-allowed-hostname --trusted-ca-file --auto-tls --peer-cert-file --peer-key-file --peer-client-cert-auth --peer-client-cert-file --peer-client-key-file --peer-trusted-ca-file --peer-cert-allowed-cn --peer-cert-allowed-hostname --peer-auto-tls --peer-crl-file --peer-skip-client-san-verification --self-signed-cert-validity --cipher-suites --tls-min-version --tls-max-version --cors --host-whitelist --auth-token --bcrypt-cost --auth-token-ttl --force-new-cluster --config-file --version --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -1895,6 +1924,20 @@ _quorate() {
                     fi
                     return 0
                     ;;
+                --backup-flags)
+                    COMPREPLY=("${cur}")
+                    if [[ "${BASH_VERSINFO[0]}" -ge 4 ]]; then
+                        compopt -o nospace
+                    fi
+                    return 0
+                    ;;
+                --backup-to)
+                    COMPREPLY=("${cur}")
+                    if [[ "${BASH_VERSINFO[0]}" -ge 4 ]]; then
+                        compopt -o nospace
+                    fi
+                    return 0
+                    ;;
                 --bootstrap-policy)
                     COMPREPLY=($(compgen -W "unanimous majority witness force never" -- "${cur}"))
                     return 0
@@ -1903,6 +1946,21 @@ _quorate() {
                     COMPREPLY=("${cur}")
                     if [[ "${BASH_VERSINFO[0]}" -ge 4 ]]; then
                         compopt -o nospace
+                    fi
+                    return 0
+                    ;;
+                --join-password-file)
+                    local oldifs
+                    if [ -n "${IFS+x}" ]; then
+                        oldifs="$IFS"
+                    fi
+                    IFS=$'\n'
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    if [ -n "${oldifs+x}" ]; then
+                        IFS="$oldifs"
+                    fi
+                    if [[ "${BASH_VERSINFO[0]}" -ge 4 ]]; then
+                        compopt -o filenames
                     fi
                     return 0
                     ;;
@@ -2397,7 +2455,7 @@ _quorate() {
             return 0
             ;;
         quorate__subcmd__check)
-            opts="-h --name --data-dir --wal-dir --snapshot-count --heartbeat-interval --election-timeout --listen-peer-urls --listen-client-urls --listen-client-http-urls --memory-mlock --quota-backend-bytes --backend-batch-interval --backend-batch-limit --max-txn-ops --max-request-bytes --max-concurrent-streams --grpc-keepalive-min-time --grpc-keepalive-interval --grpc-keepalive-timeout --socket-reuse-port --enable-grpc-gateway --feature-gates --initial-advertise-peer-urls --initial-cluster --initial-cluster-state --initial-cluster-token --advertise-client-urls --discovery --discovery-token --discovery-endpoints --discovery-dial-timeout --discovery-request-timeout --discovery-insecure-skip-tls-verify --discovery-cert --discovery-key --discovery-cacert --discovery-user --discovery-password --discovery-fallback --discovery-proxy --discovery-srv --discovery-srv-name --strict-reconfig-check --pre-vote --auto-compaction-retention --auto-compaction-mode --admin-socket --agent-dead-after --agent-exit-on-refuse --agent-pause --agent-time-scale --audit-log --audit-log-prefixes --audit-log-reads --audit-log-rotation-config-json --audit-log-users --backup-cert-cn --bootstrap-policy --client-cert-optional --shed-clients --cluster-size --join-seeds --join-seeds-file --kubernetes-service-account-dir --kubernetes-statefulset --lease-checkpoint-interval --other-peers-client-urls --quorum-loss-after --quorum-loss-policy --quota-compaction --restore-from --restore-from-optional --restore-file --initial-backup --initial-backup-flags --restore-line --restore-identity-file --restore-instance-credentials --self-healing --value-cache-bytes --witness --metrics --listen-metrics-urls --log-outputs --log-level --log-format --enable-log-rotation --log-rotation-config-json --warning-unary-request-duration --corrupt-check-time --compact-hash-check-time --compaction-batch-limit --compaction-sleep-interval --watch-progress-notify-interval --warning-apply-duration --max-learners --downgrade-check-time --snapshot-catchup-entries --cert-file --key-file --client-cert-auth --client-crl-file --client-cert-allowed-hostname --trusted-ca-file --auto-tls --peer-cert-file --peer-key-file --peer-client-cert-auth --peer-client-cert-file --peer-client-key-file --peer-trusted-ca-file --peer-cert-allowed-cn --peer-cert-allowed-hostname --peer-auto-tls --peer-crl-file --peer-skip-client-san-verification --self-signed-cert-validity --cipher-suites --tls-min-version --tls-max-version --cors --host-whitelist --auth-token --bcrypt-cost --auth-token-ttl --force-new-cluster --config-file --version --help"
+            opts="-h --name --data-dir --wal-dir --snapshot-count --heartbeat-interval --election-timeout --listen-peer-urls --listen-client-urls --listen-client-http-urls --memory-mlock --quota-backend-bytes --backend-batch-interval --backend-batch-limit --max-txn-ops --max-request-bytes --max-concurrent-streams --grpc-keepalive-min-time --grpc-keepalive-interval --grpc-keepalive-timeout --socket-reuse-port --enable-grpc-gateway --feature-gates --initial-advertise-peer-urls --initial-cluster --initial-cluster-state --initial-cluster-token --advertise-client-urls --discovery --discovery-token --discovery-endpoints --discovery-dial-timeout --discovery-request-timeout --discovery-insecure-skip-tls-verify --discovery-cert --discovery-key --discovery-cacert --discovery-user --discovery-password --discovery-fallback --discovery-proxy --discovery-srv --discovery-srv-name --strict-reconfig-check --pre-vote --auto-compaction-retention --auto-compaction-mode --admin-socket --agent-dead-after --agent-exit-on-refuse --agent-pause --agent-time-scale --audit-log --audit-log-prefixes --audit-log-reads --audit-log-rotation-config-json --audit-log-users --backup-cert-cn --backup-flags --backup-to --bootstrap-policy --client-cert-optional --shed-clients --cluster-size --join-password-file --join-seeds --join-seeds-file --join-without-proof --kubernetes-service-account-dir --kubernetes-statefulset --lease-checkpoint-interval --other-peers-client-urls --quorum-loss-after --quorum-loss-policy --quota-compaction --restore-from --restore-from-optional --restore-file --initial-backup --initial-backup-flags --restore-line --restore-identity-file --restore-instance-credentials --self-healing --value-cache-bytes --witness --metrics --listen-metrics-urls --log-outputs --log-level --log-format --enable-log-rotation --log-rotation-config-json --warning-unary-request-duration --corrupt-check-time --compact-hash-check-time --compaction-batch-limit --compaction-sleep-interval --watch-progress-notify-interval --warning-apply-duration --max-learners --downgrade-check-time --snapshot-catchup-entries --cert-file --key-file --client-cert-auth --client-crl-file --client-cert-allowed-hostname --trusted-ca-file --auto-tls --peer-cert-file --peer-key-file --peer-client-cert-auth --peer-client-cert-file --peer-client-key-file --peer-trusted-ca-file --peer-cert-allowed-cn --peer-cert-allowed-hostname --peer-auto-tls --peer-crl-file --peer-skip-client-san-verification --self-signed-cert-validity --cipher-suites --tls-min-version --tls-max-version --cors --host-whitelist --auth-token --bcrypt-cost --auth-token-ttl --force-new-cluster --config-file --version --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -2738,6 +2796,20 @@ _quorate() {
                     fi
                     return 0
                     ;;
+                --backup-flags)
+                    COMPREPLY=("${cur}")
+                    if [[ "${BASH_VERSINFO[0]}" -ge 4 ]]; then
+                        compopt -o nospace
+                    fi
+                    return 0
+                    ;;
+                --backup-to)
+                    COMPREPLY=("${cur}")
+                    if [[ "${BASH_VERSINFO[0]}" -ge 4 ]]; then
+                        compopt -o nospace
+                    fi
+                    return 0
+                    ;;
                 --bootstrap-policy)
                     COMPREPLY=($(compgen -W "unanimous majority witness force never" -- "${cur}"))
                     return 0
@@ -2746,6 +2818,21 @@ _quorate() {
                     COMPREPLY=("${cur}")
                     if [[ "${BASH_VERSINFO[0]}" -ge 4 ]]; then
                         compopt -o nospace
+                    fi
+                    return 0
+                    ;;
+                --join-password-file)
+                    local oldifs
+                    if [ -n "${IFS+x}" ]; then
+                        oldifs="$IFS"
+                    fi
+                    IFS=$'\n'
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    if [ -n "${oldifs+x}" ]; then
+                        IFS="$oldifs"
+                    fi
+                    if [[ "${BASH_VERSINFO[0]}" -ge 4 ]]; then
+                        compopt -o filenames
                     fi
                     return 0
                     ;;
@@ -3240,7 +3327,7 @@ _quorate() {
             return 0
             ;;
         quorate__subcmd__discovery)
-            opts="-h --name --data-dir --wal-dir --snapshot-count --heartbeat-interval --election-timeout --listen-peer-urls --listen-client-urls --listen-client-http-urls --memory-mlock --quota-backend-bytes --backend-batch-interval --backend-batch-limit --max-txn-ops --max-request-bytes --max-concurrent-streams --grpc-keepalive-min-time --grpc-keepalive-interval --grpc-keepalive-timeout --socket-reuse-port --enable-grpc-gateway --feature-gates --initial-advertise-peer-urls --initial-cluster --initial-cluster-state --initial-cluster-token --advertise-client-urls --discovery --discovery-token --discovery-endpoints --discovery-dial-timeout --discovery-request-timeout --discovery-insecure-skip-tls-verify --discovery-cert --discovery-key --discovery-cacert --discovery-user --discovery-password --discovery-fallback --discovery-proxy --discovery-srv --discovery-srv-name --strict-reconfig-check --pre-vote --auto-compaction-retention --auto-compaction-mode --admin-socket --agent-dead-after --agent-exit-on-refuse --agent-pause --agent-time-scale --audit-log --audit-log-prefixes --audit-log-reads --audit-log-rotation-config-json --audit-log-users --backup-cert-cn --bootstrap-policy --client-cert-optional --shed-clients --cluster-size --join-seeds --join-seeds-file --kubernetes-service-account-dir --kubernetes-statefulset --lease-checkpoint-interval --other-peers-client-urls --quorum-loss-after --quorum-loss-policy --quota-compaction --restore-from --restore-from-optional --restore-file --initial-backup --initial-backup-flags --restore-line --restore-identity-file --restore-instance-credentials --self-healing --value-cache-bytes --witness --metrics --listen-metrics-urls --log-outputs --log-level --log-format --enable-log-rotation --log-rotation-config-json --warning-unary-request-duration --corrupt-check-time --compact-hash-check-time --compaction-batch-limit --compaction-sleep-interval --watch-progress-notify-interval --warning-apply-duration --max-learners --downgrade-check-time --snapshot-catchup-entries --cert-file --key-file --client-cert-auth --client-crl-file --client-cert-allowed-hostname --trusted-ca-file --auto-tls --peer-cert-file --peer-key-file --peer-client-cert-auth --peer-client-cert-file --peer-client-key-file --peer-trusted-ca-file --peer-cert-allowed-cn --peer-cert-allowed-hostname --peer-auto-tls --peer-crl-file --peer-skip-client-san-verification --self-signed-cert-validity --cipher-suites --tls-min-version --tls-max-version --cors --host-whitelist --auth-token --bcrypt-cost --auth-token-ttl --force-new-cluster --config-file --version --help"
+            opts="-h --name --data-dir --wal-dir --snapshot-count --heartbeat-interval --election-timeout --listen-peer-urls --listen-client-urls --listen-client-http-urls --memory-mlock --quota-backend-bytes --backend-batch-interval --backend-batch-limit --max-txn-ops --max-request-bytes --max-concurrent-streams --grpc-keepalive-min-time --grpc-keepalive-interval --grpc-keepalive-timeout --socket-reuse-port --enable-grpc-gateway --feature-gates --initial-advertise-peer-urls --initial-cluster --initial-cluster-state --initial-cluster-token --advertise-client-urls --discovery --discovery-token --discovery-endpoints --discovery-dial-timeout --discovery-request-timeout --discovery-insecure-skip-tls-verify --discovery-cert --discovery-key --discovery-cacert --discovery-user --discovery-password --discovery-fallback --discovery-proxy --discovery-srv --discovery-srv-name --strict-reconfig-check --pre-vote --auto-compaction-retention --auto-compaction-mode --admin-socket --agent-dead-after --agent-exit-on-refuse --agent-pause --agent-time-scale --audit-log --audit-log-prefixes --audit-log-reads --audit-log-rotation-config-json --audit-log-users --backup-cert-cn --backup-flags --backup-to --bootstrap-policy --client-cert-optional --shed-clients --cluster-size --join-password-file --join-seeds --join-seeds-file --join-without-proof --kubernetes-service-account-dir --kubernetes-statefulset --lease-checkpoint-interval --other-peers-client-urls --quorum-loss-after --quorum-loss-policy --quota-compaction --restore-from --restore-from-optional --restore-file --initial-backup --initial-backup-flags --restore-line --restore-identity-file --restore-instance-credentials --self-healing --value-cache-bytes --witness --metrics --listen-metrics-urls --log-outputs --log-level --log-format --enable-log-rotation --log-rotation-config-json --warning-unary-request-duration --corrupt-check-time --compact-hash-check-time --compaction-batch-limit --compaction-sleep-interval --watch-progress-notify-interval --warning-apply-duration --max-learners --downgrade-check-time --snapshot-catchup-entries --cert-file --key-file --client-cert-auth --client-crl-file --client-cert-allowed-hostname --trusted-ca-file --auto-tls --peer-cert-file --peer-key-file --peer-client-cert-auth --peer-client-cert-file --peer-client-key-file --peer-trusted-ca-file --peer-cert-allowed-cn --peer-cert-allowed-hostname --peer-auto-tls --peer-crl-file --peer-skip-client-san-verification --self-signed-cert-validity --cipher-suites --tls-min-version --tls-max-version --cors --host-whitelist --auth-token --bcrypt-cost --auth-token-ttl --force-new-cluster --config-file --version --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -3581,6 +3668,20 @@ _quorate() {
                     fi
                     return 0
                     ;;
+                --backup-flags)
+                    COMPREPLY=("${cur}")
+                    if [[ "${BASH_VERSINFO[0]}" -ge 4 ]]; then
+                        compopt -o nospace
+                    fi
+                    return 0
+                    ;;
+                --backup-to)
+                    COMPREPLY=("${cur}")
+                    if [[ "${BASH_VERSINFO[0]}" -ge 4 ]]; then
+                        compopt -o nospace
+                    fi
+                    return 0
+                    ;;
                 --bootstrap-policy)
                     COMPREPLY=($(compgen -W "unanimous majority witness force never" -- "${cur}"))
                     return 0
@@ -3589,6 +3690,21 @@ _quorate() {
                     COMPREPLY=("${cur}")
                     if [[ "${BASH_VERSINFO[0]}" -ge 4 ]]; then
                         compopt -o nospace
+                    fi
+                    return 0
+                    ;;
+                --join-password-file)
+                    local oldifs
+                    if [ -n "${IFS+x}" ]; then
+                        oldifs="$IFS"
+                    fi
+                    IFS=$'\n'
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    if [ -n "${oldifs+x}" ]; then
+                        IFS="$oldifs"
+                    fi
+                    if [[ "${BASH_VERSINFO[0]}" -ge 4 ]]; then
+                        compopt -o filenames
                     fi
                     return 0
                     ;;
@@ -4323,7 +4439,7 @@ _quorate() {
             return 0
             ;;
         quorate__subcmd__recover)
-            opts="-y -h --yes --dry-run --endpoints --bump-revision --name --data-dir --wal-dir --snapshot-count --heartbeat-interval --election-timeout --listen-peer-urls --listen-client-urls --listen-client-http-urls --memory-mlock --quota-backend-bytes --backend-batch-interval --backend-batch-limit --max-txn-ops --max-request-bytes --max-concurrent-streams --grpc-keepalive-min-time --grpc-keepalive-interval --grpc-keepalive-timeout --socket-reuse-port --enable-grpc-gateway --feature-gates --initial-advertise-peer-urls --initial-cluster --initial-cluster-state --initial-cluster-token --advertise-client-urls --discovery --discovery-token --discovery-endpoints --discovery-dial-timeout --discovery-request-timeout --discovery-insecure-skip-tls-verify --discovery-cert --discovery-key --discovery-cacert --discovery-user --discovery-password --discovery-fallback --discovery-proxy --discovery-srv --discovery-srv-name --strict-reconfig-check --pre-vote --auto-compaction-retention --auto-compaction-mode --admin-socket --agent-dead-after --agent-exit-on-refuse --agent-pause --agent-time-scale --audit-log --audit-log-prefixes --audit-log-reads --audit-log-rotation-config-json --audit-log-users --backup-cert-cn --bootstrap-policy --client-cert-optional --shed-clients --cluster-size --join-seeds --join-seeds-file --kubernetes-service-account-dir --kubernetes-statefulset --lease-checkpoint-interval --other-peers-client-urls --quorum-loss-after --quorum-loss-policy --quota-compaction --restore-from --restore-from-optional --restore-file --initial-backup --initial-backup-flags --restore-line --restore-identity-file --restore-instance-credentials --self-healing --value-cache-bytes --witness --metrics --listen-metrics-urls --log-outputs --log-level --log-format --enable-log-rotation --log-rotation-config-json --warning-unary-request-duration --corrupt-check-time --compact-hash-check-time --compaction-batch-limit --compaction-sleep-interval --watch-progress-notify-interval --warning-apply-duration --max-learners --downgrade-check-time --snapshot-catchup-entries --cert-file --key-file --client-cert-auth --client-crl-file --client-cert-allowed-hostname --trusted-ca-file --auto-tls --peer-cert-file --peer-key-file --peer-client-cert-auth --peer-client-cert-file --peer-client-key-file --peer-trusted-ca-file --peer-cert-allowed-cn --peer-cert-allowed-hostname --peer-auto-tls --peer-crl-file --peer-skip-client-san-verification --self-signed-cert-validity --cipher-suites --tls-min-version --tls-max-version --cors --host-whitelist --auth-token --bcrypt-cost --auth-token-ttl --force-new-cluster --config-file --version --help"
+            opts="-y -h --yes --dry-run --endpoints --bump-revision --name --data-dir --wal-dir --snapshot-count --heartbeat-interval --election-timeout --listen-peer-urls --listen-client-urls --listen-client-http-urls --memory-mlock --quota-backend-bytes --backend-batch-interval --backend-batch-limit --max-txn-ops --max-request-bytes --max-concurrent-streams --grpc-keepalive-min-time --grpc-keepalive-interval --grpc-keepalive-timeout --socket-reuse-port --enable-grpc-gateway --feature-gates --initial-advertise-peer-urls --initial-cluster --initial-cluster-state --initial-cluster-token --advertise-client-urls --discovery --discovery-token --discovery-endpoints --discovery-dial-timeout --discovery-request-timeout --discovery-insecure-skip-tls-verify --discovery-cert --discovery-key --discovery-cacert --discovery-user --discovery-password --discovery-fallback --discovery-proxy --discovery-srv --discovery-srv-name --strict-reconfig-check --pre-vote --auto-compaction-retention --auto-compaction-mode --admin-socket --agent-dead-after --agent-exit-on-refuse --agent-pause --agent-time-scale --audit-log --audit-log-prefixes --audit-log-reads --audit-log-rotation-config-json --audit-log-users --backup-cert-cn --backup-flags --backup-to --bootstrap-policy --client-cert-optional --shed-clients --cluster-size --join-password-file --join-seeds --join-seeds-file --join-without-proof --kubernetes-service-account-dir --kubernetes-statefulset --lease-checkpoint-interval --other-peers-client-urls --quorum-loss-after --quorum-loss-policy --quota-compaction --restore-from --restore-from-optional --restore-file --initial-backup --initial-backup-flags --restore-line --restore-identity-file --restore-instance-credentials --self-healing --value-cache-bytes --witness --metrics --listen-metrics-urls --log-outputs --log-level --log-format --enable-log-rotation --log-rotation-config-json --warning-unary-request-duration --corrupt-check-time --compact-hash-check-time --compaction-batch-limit --compaction-sleep-interval --watch-progress-notify-interval --warning-apply-duration --max-learners --downgrade-check-time --snapshot-catchup-entries --cert-file --key-file --client-cert-auth --client-crl-file --client-cert-allowed-hostname --trusted-ca-file --auto-tls --peer-cert-file --peer-key-file --peer-client-cert-auth --peer-client-cert-file --peer-client-key-file --peer-trusted-ca-file --peer-cert-allowed-cn --peer-cert-allowed-hostname --peer-auto-tls --peer-crl-file --peer-skip-client-san-verification --self-signed-cert-validity --cipher-suites --tls-min-version --tls-max-version --cors --host-whitelist --auth-token --bcrypt-cost --auth-token-ttl --force-new-cluster --config-file --version --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -4672,6 +4788,20 @@ _quorate() {
                     fi
                     return 0
                     ;;
+                --backup-flags)
+                    COMPREPLY=("${cur}")
+                    if [[ "${BASH_VERSINFO[0]}" -ge 4 ]]; then
+                        compopt -o nospace
+                    fi
+                    return 0
+                    ;;
+                --backup-to)
+                    COMPREPLY=("${cur}")
+                    if [[ "${BASH_VERSINFO[0]}" -ge 4 ]]; then
+                        compopt -o nospace
+                    fi
+                    return 0
+                    ;;
                 --bootstrap-policy)
                     COMPREPLY=($(compgen -W "unanimous majority witness force never" -- "${cur}"))
                     return 0
@@ -4680,6 +4810,21 @@ _quorate() {
                     COMPREPLY=("${cur}")
                     if [[ "${BASH_VERSINFO[0]}" -ge 4 ]]; then
                         compopt -o nospace
+                    fi
+                    return 0
+                    ;;
+                --join-password-file)
+                    local oldifs
+                    if [ -n "${IFS+x}" ]; then
+                        oldifs="$IFS"
+                    fi
+                    IFS=$'\n'
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    if [ -n "${oldifs+x}" ]; then
+                        IFS="$oldifs"
+                    fi
+                    if [[ "${BASH_VERSINFO[0]}" -ge 4 ]]; then
+                        compopt -o filenames
                     fi
                     return 0
                     ;;
