@@ -33,7 +33,7 @@ async fn writes_are_rejected_over_quota_until_space_is_freed() {
     };
     assert_eq!(findings(false).await, []);
     let found = findings(true).await;
-    assert!(found.len() == 1 && found[0].kind == "no_space", "{found:?}");
+    assert_eq!(Vec::from_iter(found.iter().map(|it| &it.kind)), ["no_space", "no_backup"]);
     assert!(!found[0].message.contains("prefix"), "any user may ask: {found:?}");
     let (_, _, page) = member.http(http::Method::GET, "/metrics").await;
     assert_eq!(sample(&page, "quorate_findings{kind=\"no_space\"}"), Some(1));
