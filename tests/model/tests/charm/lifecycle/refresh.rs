@@ -140,7 +140,7 @@ fn assert_unchanged(before: &BTreeMap<String, String>, after: &BTreeMap<String, 
 /// A member's variables, without its name, its address, its machine's root directory and the files that a refresh adds.
 fn member_settings(juju: &Workstation, unit: &str) -> String {
     let name = unit.replace('/', "-");
-    let text = juju.exec(unit, &format!("grep -v -e '^#' -e _CRL_FILE= -e _JOIN_PASSWORD_FILE= /etc/quorate/{name}/member.env")).unwrap();
+    let text = juju.exec(unit, &format!("grep -v -e '^#' -e _AUDIT_LOG= -e _CRL_FILE= -e _JOIN_PASSWORD_FILE= /etc/quorate/{name}/member.env")).unwrap();
     let root = juju.exec(unit, "echo /").unwrap();
     text.replace(&root, "/").replace(&juju.address(unit), "ADDRESS").replace(&name, "NAME")
 }

@@ -234,7 +234,8 @@ impl Workstation {
 
     fn health(&self) -> Result<(), String> {
         let units = self.units();
-        let healthy = format!("Healthy with {} known peers", units.len());
+        let plural = if units.len() == 1 { "" } else { "s" };
+        let healthy = format!("Healthy with {} known peer{plural}", units.len());
         for (name, unit) in &units {
             let shown = &unit["workload-status"];
             let message = shown["message"].as_str().unwrap_or_default();
