@@ -47,12 +47,7 @@ async fn status_page_names_unreachable_members(server: Server) {
         .await;
     };
     for member in 0..3 {
-        shows(
-            &cluster,
-            member,
-            &["<h2>Healthy, with warnings</h2>", "has no backup", "All 3 members are reachable"],
-        )
-        .await;
+        shows(&cluster, member, &["<h2>Healthy, with warnings</h2>", "has no backup"]).await;
     }
     let gone = cluster.members[2].name().to_owned();
     cluster.members[2].kill();

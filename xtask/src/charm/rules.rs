@@ -193,6 +193,12 @@ fn options_have_a_type_a_matching_default_and_a_description() {
         assert_name("option", &name);
         let kind = text(&option, "type");
         assert!(OPTION_TYPES.contains(&kind), "option {name}: type {kind}");
+        assert!(text(&option, "description").len() > 20, "option {name}: description");
+        // The charm must see whether these are set, because their defaults differ after a refresh.
+        if ["tls", "client-cert-auth"].contains(&&*name) {
+            assert_eq!(option.get("default"), None, "option {name}");
+            continue;
+        }
         let default = option.get("default").unwrap_or_else(|| panic!("option {name}: no default"));
         let fits = match kind {
             "boolean" => default.is_bool(),
@@ -201,7 +207,6 @@ fn options_have_a_type_a_matching_default_and_a_description() {
             _ => false,
         };
         assert!(fits, "option {name}: {default:?} is not of type {kind}");
-        assert!(text(&option, "description").len() > 20, "option {name}: description");
     }
 }
 
