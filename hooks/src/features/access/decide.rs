@@ -168,8 +168,10 @@ impl Context<'_> {
         let passwords = generated.for_store(&self.options.root, store);
         steps.extend(change_users(&admission, marker, &state, passwords));
         if !state.is_enabled && self.is_tls_off() {
-            steps.push(Step::Warn("authentication is on without TLS, so passwords and keys are sent in clear text: \
-                 set option tls or relate endpoint certificates"));
+            steps.push(Step::Warn(
+                "authentication is on without TLS, so passwords and keys are sent in clear text: \
+                 set option tls or relate endpoint certificates",
+            ));
         }
         state.is_enabled = true;
         self.note_confirmations(&mut state, member);
