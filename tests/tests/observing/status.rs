@@ -46,8 +46,13 @@ async fn status_page_names_unreachable_members(server: Server) {
         })
         .await;
     };
+    shows(&cluster, 0, &["<h2>Healthy, with warnings</h2>", "has no backup"]).await;
+    let mut backup = tokio::process::Command::new(server.path.with_file_name("quoratectl"));
+    backup.args(["backup", "create", "--endpoints", &cluster.members[0].client_url(), "--to"]);
+    let backup = backup.arg(cluster.directory().join("backups")).output().await.unwrap();
+    assert!(backup.status.success(), "{backup:?}");
     for member in 0..3 {
-        shows(&cluster, member, &["<h2>Healthy, with warnings</h2>", "has no backup"]).await;
+        shows(&cluster, member, &["<h2>Healthy</h2>", "All 3 members are reachable"]).await;
     }
     let gone = cluster.members[2].name().to_owned();
     cluster.members[2].kill();
