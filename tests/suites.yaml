@@ -106,7 +106,7 @@ charm_cluster:
   quick: [the_juju_leader_is_removed]
   paths: *charm
 charm_lifecycle:
-  quick: [readme_juju_commands_run_as_printed]
+  quick: [readme_deploys_a_closed_application]
   needs: [newest-release]
   paths: *charm
 charm_operator:
