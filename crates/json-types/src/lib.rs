@@ -17,5 +17,6 @@ pub mod printable;
 pub mod quoratectl;
 pub mod recovery;
 pub mod requests;
+pub mod restore;
 pub mod status;
 pub mod usage;
