@@ -236,6 +236,8 @@ pub enum BootRecord {
     Forked,
     /// The revision after which the member has writes that the cluster which replaced its own lacks.
     Diverged,
+    /// The Unix second until which a cluster that was restored in place grants no lease.
+    LeasePause,
 }
 
 impl BootRecord {
@@ -253,6 +255,7 @@ impl BootRecord {
             Self::SuccessorSilent => "heir-silent",
             Self::Forked => "forked",
             Self::Diverged => "diverged",
+            Self::LeasePause => "lease-pause",
         }
     }
 }
