@@ -140,6 +140,12 @@ renew-certificates:
       description: |
         Also replace the application's built-in CA; run this on the Juju leader. All units get new
         certificates. The old CA stays trusted until no unit uses it and tls-grace has passed.
+        Without confirm, the action only shows this plan and the command to run.
+    confirm:
+      type: string
+      description: |
+        The token that the action shows for authority=true. It expires after 15 minutes, or when the
+        CA changes.
   additionalProperties: false
 pre-refresh-check:
   description: |
@@ -161,7 +167,8 @@ rebuild-cluster:
     confirm:
       type: string
       description: |
-        The token that the action shows without this parameter. It expires when the survivors change.
+        The token that the action shows without this parameter. It expires after 15 minutes, or when
+        the cluster or the survivors change.
   additionalProperties: false
 rollback-release:
   description: |
@@ -209,8 +216,9 @@ undo-deletion:
 restore:
   description: |
     Restore the whole application from a backup or a snapshot file; specify one of backup-id,
-    revision, time and snapshot. Run it on one unit, and the others follow automatically. Also works
-    after quorum loss. Every unit archives its previous data in a directory next to the new data.
+    revision, time and snapshot. Without confirm, it changes nothing and shows whose data it is, from
+    when, and the command to run. With confirm, this unit starts a new cluster, and the other units
+    stop serving, archive their data and join it. Also works after quorum loss.
   params:
     backup-id:
       type: string
@@ -240,4 +248,9 @@ restore:
       type: boolean
       description: |
         Accept a snapshot without a checksum, such as a copy of etcd's member/snap/db.
+    confirm:
+      type: string
+      description: |
+        The token that the action shows without this parameter. It expires after 15 minutes, when the
+        cluster or the selected data changes, or when this unit's member restarts.
   additionalProperties: false

@@ -4,13 +4,15 @@ use hooks::model::credentials::{CredentialStore, Issuer, MEMBER};
 use hooks::{Error, Unit};
 use juju::Parameters;
 
+use crate::confirmation::Confirmation;
 use crate::outcome::{Failure, Outcome, results};
 
-/// Requests new certificates for this unit. With `authority`, also replaces the application's built-in CA.
+/// Requests new certificates for this unit. With `authority`, shows the plan for replacing the application's
+/// built-in CA, and carries it out with the plan's token in `confirm`.
 ///
 /// # Errors
 ///
-/// When TLS is off, or this unit cannot replace the CA.
+/// When TLS is off, this unit cannot replace the CA, or the replacement is not confirmed.
 pub(crate) fn renew_certificates(unit: &Unit, parameters: &Parameters) -> Outcome {
     let path = unit.paths.credential_store();
     let read = || CredentialStore::read(&path).map_err(Error::from);
@@ -18,6 +20,9 @@ pub(crate) fn renew_certificates(unit: &Unit, parameters: &Parameters) -> Outcom
     let is_new_authority_asked = parameters.bool("authority")?.unwrap_or(false);
     if let Some(line) = refusal(unit, &before, is_new_authority_asked)? {
         return Err(Failure::new(line));
+    }
+    if is_new_authority_asked {
+        check_confirmed(unit, &before, parameters.string("confirm")?)?;
     }
     let asked =
         CredentialStore { is_renewal_asked: true, is_new_authority_asked, ..before.clone() };
@@ -36,6 +41,30 @@ pub(crate) fn renew_certificates(unit: &Unit, parameters: &Parameters) -> Outcom
     };
     Ok(results([("output", output.to_owned()), ("state", state.to_owned())]))
 }
+
+/// A new CA locks out the clients that do not follow it, and the old CA's key is deleted.
+fn check_confirmed(
+    unit: &Unit,
+    store: &CredentialStore,
+    confirm: Option<&str>,
+) -> Result<(), Failure> {
+    let facts = hooks::observe(unit)?;
+    let cluster_id = facts.peer.as_ref().and_then(|peer| peer.current_cluster_id());
+    let subject = format!("replace {:?} of {cluster_id:?}", store.trust);
+    let confirmation = Confirmation { subject, suffix: "" };
+    let Err(unconfirmed) = confirmation.check(confirm, facts.now_s) else { return Ok(()) };
+    let (app, token) = (facts.unit.app(), confirmation.token(facts.now_s));
+    let command =
+        format!("juju run {app}/leader renew-certificates authority=true confirm={token}");
+    let output = format!(
+        "a new CA replaces that of application {app}, and all units and related applications get new certificates\n\
+         after tls-grace, clients that have not loaded the new CA are locked out\n\
+         the archives of package-client-credentials stop working: run that action again"
+    );
+    let results = results([("output", output), ("confirm", token)]);
+    Err(Failure { message: unconfirmed.message(&command), results })
+}
+
 fn refusal(
     unit: &Unit,
     store: &CredentialStore,

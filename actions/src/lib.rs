@@ -9,6 +9,7 @@
 mod alarms;
 mod backups;
 mod certificates;
+mod confirmation;
 mod credentials;
 mod health;
 mod limit;
@@ -17,6 +18,7 @@ mod outcome;
 mod rebuild;
 mod refresh;
 mod release;
+mod restore;
 mod run;
 mod space;
 mod upgrade;

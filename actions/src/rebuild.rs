@@ -1,7 +1,7 @@
 //! `rebuild-cluster`: recovery from quorum loss.
 
 use hooks::Unit;
-use hooks::features::backup::restore::announce_rebuild;
+use hooks::features::backup::restore::announce_when_serving;
 use hooks::model::agent::unit_text;
 use hooks::model::error::AgentError;
 use hooks::model::facts::Goal;
@@ -12,6 +12,7 @@ use json_types::recovery::{
 };
 use juju::{Parameters, UnitName};
 
+use crate::confirmation::{Confirmation, Unconfirmed};
 use crate::outcome::{Failure, Outcome, refused, results};
 use crate::refresh::refresh;
 
@@ -25,8 +26,7 @@ const OTHERS_STOPPED: &str = "-others-are-stopped";
 enum RebuildVerdict {
     Confirmed,
     RolledBackDisk,
-    NoToken,
-    WrongToken,
+    Unconfirmed(Unconfirmed),
     WrongUnit,
 }
 
@@ -48,13 +48,14 @@ pub(crate) fn rebuild_cluster(unit: &Unit, parameters: &Parameters) -> Outcome {
     let agent = unit.agent();
     let plan = agent.recovery_plan().map_err(|error| no_plan(unit, error))?;
     let own = &unit.environment.unit;
-    let facts = hooks::observe(unit)?;
-    let token = confirmed(&plan, own, facts.goal.as_ref(), parameters.string("confirm")?)?;
+    let mut facts = hooks::observe(unit)?;
+    let token =
+        confirmed(&plan, own, facts.goal.as_ref(), parameters.string("confirm")?, facts.now_s)?;
     unit.show_progress("copying the database into a new cluster");
     let recovered = agent.recover(token).map_err(|error| refused(unit, "rebuild", error));
     let is_serving = recovered.as_ref().ok().map(|recovered| {
         unit.show_progress("starting the member of the new cluster");
-        announce_rebuild(unit, &facts, recovered)
+        announce_when_serving(unit, &mut facts, &recovered.cluster_id)
     });
     refresh(unit);
     let Recovered { cluster_id, last_revision, revision, archive, .. } = recovered?;
@@ -100,6 +101,7 @@ fn confirmed<'a>(
     own: &UnitName,
     goal: Option<&Goal>,
     confirm: Option<&str>,
+    now_s: u64,
 ) -> Result<&'a str, Failure> {
     let mut lines: Vec<String> = plan.members.iter().map(|one| member_line(one, goal)).collect();
     let (Some(newest), Some(token), Some(loss)) =
@@ -117,28 +119,30 @@ fn confirmed<'a>(
         QuorumElsewhere::Possible(_) => OTHERS_STOPPED,
         QuorumElsewhere::Impossible => "",
     };
-    // Starts with a name, because Juju would read a token of digits as a number.
-    let expected = format!("{}-{token}{suffix}", newest.name);
+    // The member's token covers the cluster and the survivors, but does not expire.
+    let confirmation = Confirmation { subject: format!("rebuild {token}"), suffix };
+    let expected = confirmation.token(now_s);
     let target = unit_text(&newest.name, &newest.id);
     let command = format!("juju run {target} rebuild-cluster --wait 30m confirm={expected}");
     let command = match &elsewhere {
         QuorumElsewhere::Possible(units) => {
             format!("{command} (only after you have checked that {units} are stopped)")
         }
-        QuorumElsewhere::Impossible => command,
+        QuorumElsewhere::Impossible => {
+            format!("{command} (only if the lost units cannot be started)")
+        }
     };
-    let next_step = match rebuild_verdict(plan, newest, own, confirm, &expected) {
+    let message = match rebuild_verdict(plan, newest, own, confirmation.check(confirm, now_s)) {
         RebuildVerdict::Confirmed => return Ok(token),
         RebuildVerdict::RolledBackDisk => {
-            format!("{target} has the newest log, but on a disk that was rolled back: {BY_HAND}")
+            format!(
+                "nothing was changed: {target} has the newest log, but on a disk that was rolled back: {BY_HAND}"
+            )
         }
-        RebuildVerdict::WrongUnit => format!("{target} has the newest log: run {command}"),
-        RebuildVerdict::WrongToken => format!(
-            "parameter confirm does not match the current survivors: review this plan, then run {command}"
-        ),
-        RebuildVerdict::NoToken => {
-            format!("review the plan and, if the lost units cannot be started, run {command}")
+        RebuildVerdict::WrongUnit => {
+            format!("nothing was changed: {target} has the newest log: run {command}")
         }
+        RebuildVerdict::Unconfirmed(unconfirmed) => unconfirmed.message(&command),
     };
     let held_by: Vec<String> =
         loss.held_by.iter().map(|member| unit_text(&member.name, &member.id)).collect();
@@ -165,25 +169,23 @@ fn confirmed<'a>(
         ("may-lose", may_lose),
         ("confirm", expected),
     ]);
-    Err(Failure { message: format!("nothing was changed: {next_step}"), results })
+    Err(Failure { message, results })
 }
 
-/// `newest` is the survivor with the newest log, and `confirm` is the token that the operator gave.
+/// `newest` is the survivor with the newest log, and `checked` is the result for the operator's token.
 fn rebuild_verdict(
     plan: &RecoveryPlan,
     newest: &MemberName,
     own: &UnitName,
-    confirm: Option<&str>,
-    expected_token: &str,
+    checked: Result<(), Unconfirmed>,
 ) -> RebuildVerdict {
     let is_rolled_back =
         |one: &MemberLog| one.id == newest.id && one.state == SurvivorState::RolledBack;
     if plan.members.iter().any(is_rolled_back) {
         return RebuildVerdict::RolledBackDisk;
     }
-    let Some(given_token) = confirm else { return RebuildVerdict::NoToken };
-    if given_token.trim() != expected_token {
-        return RebuildVerdict::WrongToken;
+    if let Err(unconfirmed) = checked {
+        return RebuildVerdict::Unconfirmed(unconfirmed);
     }
     if unit_text(&newest.name, &newest.id) != own.to_string() {
         return RebuildVerdict::WrongUnit;
@@ -243,6 +245,8 @@ mod tests {
 
     use super::*;
 
+    const NOW_S: u64 = 100_000;
+
     /// Of four members, etcd-1 has the newest log, and etcd-2 and etcd-3 are down.
     fn plan() -> RecoveryPlan {
         let plan = json!({
@@ -263,22 +267,29 @@ mod tests {
 
     fn ask(plan: &RecoveryPlan, own: &str, confirm: Option<&str>) -> Result<String, Failure> {
         let goal = ["etcd/0", "etcd/1", "etcd/2"].map(|unit| (unit.parse().unwrap(), false)).into();
-        confirmed(plan, &own.parse().unwrap(), Some(&goal), confirm).map(str::to_owned)
+        confirmed(plan, &own.parse().unwrap(), Some(&goal), confirm, NOW_S).map(str::to_owned)
+    }
+
+    /// The token of [`plan`] when it is shown at `shown_s`.
+    fn token(shown_s: u64) -> String {
+        Confirmation { subject: "rebuild 1234".into(), suffix: "" }.token(shown_s)
     }
 
     #[test]
     fn only_the_plans_token_on_the_newest_survivor_confirms() {
-        assert_eq!(ask(&plan(), "etcd/1", Some(" etcd-1-1234\r\n")).unwrap(), "1234");
+        assert_eq!(ask(&plan(), "etcd/1", Some(&token(NOW_S))).unwrap(), "1234");
         for (own, confirm, why) in [
             ("etcd/1", None, "review the plan"),
             ("etcd/1", Some(""), "parameter confirm"),
             ("etcd/1", Some("yes"), "parameter confirm"),
-            ("etcd/0", Some("etcd-0-1234"), "parameter confirm"),
-            ("etcd/0", Some("etcd-1-1234"), "etcd/1 has the newest log"),
+            ("etcd/1", Some("etcd-1-1234"), "parameter confirm"),
+            ("etcd/1", Some(token(NOW_S - 3600).as_str()), "has expired"),
+            ("etcd/0", Some(token(NOW_S).as_str()), "etcd/1 has the newest log"),
         ] {
             let message = ask(&plan(), own, confirm).unwrap_err().message;
             assert!(message.contains(why), "{message}");
-            assert!(message.ends_with("etcd/1 rebuild-cluster --wait 30m confirm=etcd-1-1234"));
+            let command = format!("etcd/1 rebuild-cluster --wait 30m confirm={} ", token(NOW_S));
+            assert!(message.contains(&command), "{message}");
         }
     }
 
@@ -297,7 +308,7 @@ mod tests {
     #[test]
     fn nothing_is_confirmed_with_a_quorum_or_a_rolled_back_disk() {
         let healthy = RecoveryPlan { confirmation: None, advice: "a quorum".into(), ..plan() };
-        let message = |plan| ask(plan, "etcd/1", Some("etcd-1-1234")).unwrap_err().message;
+        let message = |plan| ask(plan, "etcd/1", Some(&token(NOW_S))).unwrap_err().message;
         assert_eq!(message(&healthy), "nothing was changed: a quorum");
         let mut rolled_back = plan();
         rolled_back.members[1].state = SurvivorState::RolledBack;
@@ -308,18 +319,18 @@ mod tests {
     fn unreachable_majority_that_juju_still_lists_needs_its_own_token() {
         let mut plan = plan();
         plan.members[0] = MemberLog { name: "etcd-0".into(), ..plan.members[2].clone() };
-        assert_eq!(ask(&plan, "etcd/1", Some("etcd-1-1234")).unwrap(), "1234", "2 of 4 voters");
+        assert_eq!(ask(&plan, "etcd/1", Some(&token(NOW_S))).unwrap(), "1234", "2 of 4 voters");
         assert_ne!(
             quorum_elsewhere(&plan, None),
             QuorumElsewhere::Impossible,
             "without goal-state, every unit counts"
         );
         plan.members[3].is_learner = true;
-        let Failure { message, results } = ask(&plan, "etcd/1", Some("etcd-1-1234")).unwrap_err();
+        let Failure { message, results } = ask(&plan, "etcd/1", Some(&token(NOW_S))).unwrap_err();
         assert!(message.contains("checked that etcd/0, etcd/2 are stopped"), "{message}");
         assert!(results["output"].contains("etcd/0, etcd/2 may still have quorum"));
         assert!(!results["output"].contains("quorum is lost"));
-        assert_eq!(results["confirm"], "etcd-1-1234-others-are-stopped");
+        assert_eq!(results["confirm"], token(NOW_S) + "-others-are-stopped");
         assert_eq!(ask(&plan, "etcd/1", Some(results["confirm"].as_str())).unwrap(), "1234");
     }
 }

@@ -71,7 +71,7 @@ fn action(name: &str) -> Option<Action> {
         "pre-refresh-check" => crate::upgrade::pre_refresh_check,
         "rebuild-cluster" => crate::rebuild::rebuild_cluster,
         "renew-certificates" => crate::certificates::renew_certificates,
-        "restore" => crate::backups::restore,
+        "restore" => crate::restore::restore,
         "resume-refresh" => crate::upgrade::resume_refresh,
         "rollback-release" => crate::release::rollback_release,
         "undo-deletion" => crate::backups::undo_deletion,

@@ -72,13 +72,13 @@ pub struct Restored {
 }
 
 /// The output of `backup export`.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, Deserialize)]
 pub struct Exported {
     /// The backup that was exported, with the exported revision in place of its own.
     #[serde(flatten)]
     pub backup: Backup,
     /// The leases that got a default TTL, in hex.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unknown_leases: Vec<String>,
     /// Present if an older backup was exported in place of a damaged one.
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -8,6 +8,7 @@ use json_types::auth::StoreAuth;
 use json_types::limits::{LimitChange, LimitList};
 use json_types::operations::{CompactResponse, DefragmentResponse, DisarmResponse};
 use json_types::recovery::{Recovered, RecoveryPlan};
+use json_types::restore::{RestorePlan, Restored};
 use json_types::usage::UsageReport;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
@@ -30,7 +31,7 @@ const LEAVE_MAX: Duration = Duration::from_secs(75);
 /// Timeout of operations on the whole database.
 const MAINTENANCE_TIMEOUT: Duration = Duration::from_secs(300);
 
-/// Timeout of a recovery, which copies the database.
+/// Timeout of a recovery or a restore, which copy the database.
 const RECOVERY_MAX: Duration = Duration::from_secs(3600);
 
 /// Time that `quorate admin` gets beyond its own timeout before it is killed.
@@ -216,6 +217,47 @@ impl Agent<'_> {
     /// Code `plan-changed`, the new verdict, or `failed`. The member then keeps its data.
     pub fn recover(&self, token: &str) -> Result<Recovered, AgentError> {
         parsed(self.ask(&["recover", "--confirm", token], RECOVERY_MAX)?)
+    }
+
+    /// Verifies the snapshot `file`, and changes nothing.
+    ///
+    /// # Errors
+    ///
+    /// When the file cannot be restored. Code `unknown-path` from a member up to 0.6.
+    pub fn restore_plan(
+        &self,
+        file: &Path,
+        skips_hash_check: bool,
+    ) -> Result<RestorePlan, AgentError> {
+        parsed(self.ask_restore(file, skips_hash_check, &[])?)
+    }
+
+    /// Makes this member the only member of a new cluster with the data in `file`. `token` is
+    /// [`RestorePlan::confirmation`].
+    ///
+    /// # Errors
+    ///
+    /// Code `plan-changed`, or as [`Self::restore_plan`].
+    pub fn restore(
+        &self,
+        file: &Path,
+        skips_hash_check: bool,
+        token: &str,
+    ) -> Result<Restored, AgentError> {
+        parsed(self.ask_restore(file, skips_hash_check, &["--confirm", token])?)
+    }
+
+    fn ask_restore(
+        &self,
+        file: &Path,
+        skips_hash_check: bool,
+        flags: &[&str],
+    ) -> Result<Value, AgentError> {
+        let file = file.display().to_string();
+        let mut words = vec!["restore", &file];
+        words.extend(skips_hash_check.then_some("--skip-hash-check"));
+        words.extend(flags);
+        self.ask(&words, RECOVERY_MAX)
     }
 
     fn ask(&self, words: &[&str], time_max: Duration) -> Result<Value, AgentError> {

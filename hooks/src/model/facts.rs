@@ -193,6 +193,21 @@ impl Facts {
         Some(units)
     }
 
+    /// True if every other unit is known to lack the data of the application's cluster.
+    pub fn no_other_unit_has_cluster(&self) -> bool {
+        let Some(peer) = &self.peer else { return false };
+        let (Some(cluster), Some(expected)) = (peer.current_cluster_id(), self.expected_units())
+        else {
+            return false;
+        };
+        let has_it = |bag: &BTreeMap<String, String>| bag.get("cluster-id") == Some(&cluster);
+        let are_all_known = expected.iter().all(|unit| {
+            *unit == self.unit || peer.units.get(unit).is_some_and(|bag| bag.contains_key("state"))
+        });
+        let dying = peer.bags_of_dying(self.goal.as_ref()).map(|(_, bag)| bag);
+        are_all_known && !peer.units.values().chain(dying).any(has_it)
+    }
+
     /// True if any other unit is not being removed. Without `goal-state`, every other unit counts.
     pub fn others_stay(&self) -> bool {
         match &self.goal {

@@ -1,7 +1,6 @@
-//! The announcement by which one unit replaces the cluster, and the others follow.
+//! The announcement by which a unit tells the others that the application's cluster was replaced.
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
 
@@ -10,26 +9,25 @@ use super::facts::PeerRelation;
 /// Key of the announcement in the unit and application databags.
 pub const RESTORE_KEY: &str = "restore";
 
-/// The announcement of a restore. The greatest announcement wins; fields compare in declaration order.
+/// The announcement of a restore or a recovery. The greatest announcement wins; fields compare in declaration order.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Restore {
     /// One higher than the serial of the previous restore.
     pub serial: u64,
-    /// Start time in Unix seconds.
+    /// Time of the announcement in Unix seconds.
     pub at_s: u64,
     /// ID of the new cluster, as 16 hex digits.
     pub cluster_id: String,
-    /// The new cluster's first revision.
+    /// The new cluster's revision at that time.
     pub revision: u64,
-    /// `None` for a restore, and from earlier revisions of the charm.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub rebuild: Option<Rebuild>,
+    /// `None` for a restore by a charm up to 0.6. That charm archives a unit's data unless this field names its cluster.
+    #[serde(rename = "rebuild", default, skip_serializing_if = "Option::is_none")]
+    pub replacement: Option<Replacement>,
 }
 
-/// A recovery from quorum loss. The members of the replaced cluster may have writes that the new one lacks, so they decide
-/// about their data themselves.
+/// Who has announced a cluster, and in place of which.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct Rebuild {
+pub struct Replacement {
     /// The announcing unit.
     pub unit: String,
     /// ID of the replaced cluster, as 16 hex digits.
@@ -52,23 +50,8 @@ impl Restore {
         Self::newest(peer).filter(|newest| Self::of(bag).as_ref() != Some(newest))
     }
 
-    /// An announcement that wins over all in the peer relation. Its revision is not known yet.
-    pub(crate) fn next(peer: &PeerRelation, at_s: u64, cluster_id: String) -> Self {
-        let serial = Self::newest(peer).map_or(0, |last| last.serial) + 1;
-        Self { serial, at_s, cluster_id, revision: 0, rebuild: None }
-    }
-
     /// Serializes the announcement for a databag.
     pub fn to_json(&self) -> String {
         serde_json::to_string(self).expect("a restore always serializes to JSON")
     }
-}
-
-/// A restore by this unit that Juju may not have committed.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct RestoreAttempt {
-    /// The announcement of the restore.
-    pub restore: Restore,
-    /// Where the previous data is archived.
-    pub archive: PathBuf,
 }

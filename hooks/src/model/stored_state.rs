@@ -9,7 +9,6 @@ use std::path::PathBuf;
 use serde::{Deserialize, Serialize};
 
 use super::options::Options;
-use super::restore::RestoreAttempt;
 use super::status::ObservedFault;
 
 /// The contents of the state file.
@@ -62,8 +61,6 @@ pub struct StoredState {
     pub observed_fault: Option<ObservedFault>,
     /// Scheduled backups.
     pub backups: BackupState,
-    /// A restore that this unit began, until a hook has seen whether Juju committed it.
-    pub restore_attempt: Option<RestoreAttempt>,
 }
 
 /// Why the unit left.

@@ -131,11 +131,8 @@ fn round(unit: &Unit, secrets: &mut TlsSecrets, grants: &mut GrantLog) -> Result
     member::join_password::reconcile(unit, &facts, tls.state.phase)?;
     let mut plan = decide(&facts);
     if let MemberPlan::Run(run) = &plan.member_plan
-        && backup::restore::reconcile(unit, &facts, run, &mut stored)?
+        && backup::restore::reconcile(unit, &mut facts, &run.claim)?
     {
-        // The member was stopped. Keep the databags as first read: a restore announced since then has not been applied.
-        let Facts { security, peer, is_juju_leader, .. } = facts;
-        facts = Facts { security, peer, is_juju_leader, ..gather(unit, &mut stored)? };
         plan = decide(&facts);
     }
     // A restart is safe only while every voter is reachable.

@@ -131,7 +131,7 @@ fn publish_app(
     write_entries(unit, &peer.id, Scope::App, &peer.app, &entries)
 }
 
-/// The restore that this unit has applied and that `bag` does not record yet.
+/// The announcement that this unit follows and that `bag` does not record yet.
 fn followed(plan: &Plan, peer: &PeerRelation, bag: &BTreeMap<String, String>) -> Option<Restore> {
     if !matches!(plan.member_plan, MemberPlan::Run(_)) {
         return None;

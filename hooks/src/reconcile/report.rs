@@ -1,7 +1,6 @@
 //! What `juju status` shows.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
 
 use health::{StopVerdict, Verdict, VoterState, may_stop};
 use juju::{Status, UnitName};
@@ -12,12 +11,13 @@ use crate::model::data::Storage;
 use crate::model::facts::{Facts, ServiceState};
 use crate::model::health::{Reason, UnitView, is_quorum_lost, judge, reaches_no_quorum, voters};
 use crate::model::plan::{MemberPlan, Outcome, StatusMessage};
+use crate::model::restore::Restore;
 use crate::model::status::{
     MemberText, ObservedFault, StatusWidth, TlsText, UnitText, cause_in, split_remedy,
 };
 use crate::model::stored_state::{Leaving, StoredState};
 
-/// The wait of a member that has writes which the rebuilt cluster lacks, until the operator chooses a history.
+/// The wait of a member that has writes which its cluster's successor lacks, until the operator chooses a history.
 const DIVERGED: &str = "diverged";
 
 /// The unit's status, which `Unit::set_status` may still shorten. An outage comes first in the message, whatever else
@@ -211,13 +211,22 @@ fn problem(facts: &Facts, outcome: &Outcome) -> Option<String> {
         return outcome.problem.clone();
     }
     let agent = outcome.agent.as_ref()?;
-    let known = facts.peer.as_ref().and_then(|peer| peer.current_cluster_id());
-    match (known.as_deref(), &agent.cluster_id) {
-        (Some(known), Some(own)) if known != own && agent.successor_of(known).is_none() => {
-            Some(UnitText::OtherCluster { own, known }.to_string())
-        }
-        _ => None,
+    let (peer, own) = (facts.peer.as_ref()?, agent.cluster_id.as_ref()?);
+    let known = &peer.current_cluster_id()?;
+    if agent.continues(known) || is_diverged(agent) {
+        return None;
     }
+    // The member may have writes that the successor lacks, so its unit must not be removed.
+    if let Some(replacement) = Restore::newest(peer).and_then(|newest| newest.replacement)
+        && replacement.replaced_cluster_id == *own
+    {
+        return Some(UnitText::ClusterReplaced { known }.to_string());
+    }
+    Some(UnitText::OtherCluster { own, known }.to_string())
+}
+
+fn is_diverged(agent: &AgentStatus) -> bool {
+    agent.waits.iter().any(|wait| wait.kind == DIVERGED)
 }
 
 fn agent_status(facts: &Facts, agent: &AgentStatus, outcome: &Outcome) -> StatusMessage {
@@ -228,10 +237,8 @@ fn agent_status(facts: &Facts, agent: &AgentStatus, outcome: &Outcome) -> Status
             return member_status(facts, agent);
         }
         State::Leaving => return (Status::Maintenance, MemberText::Leaving.to_string()),
-        State::Joining if agent.waits.iter().any(|wait| wait.kind == DIVERGED) => {
-            (Status::Blocked, UnitText::Diverged { service })
-        }
-        State::Joining if is_cluster_lost(facts) => {
+        State::Joining if is_diverged(agent) => (Status::Blocked, UnitText::Diverged { service }),
+        State::Joining if facts.no_other_unit_has_cluster() => {
             (Status::Blocked, UnitText::ClusterLost { has_archive: outcome.archive.is_some() })
         }
         State::Joining => (Status::Waiting, UnitText::Joining { reason }),
@@ -294,22 +301,6 @@ fn status_for(facts: &Facts, verdict: Verdict, reason: &Reason) -> Status {
         return Status::Blocked;
     }
     Status::Active
-}
-
-/// True for a new unit of an application whose cluster was lost with its last units.
-fn is_cluster_lost(facts: &Facts) -> bool {
-    let Some(peer) = &facts.peer else { return false };
-    let (Some(cluster), Some(expected)) = (peer.current_cluster_id(), facts.expected_units())
-    else {
-        return false;
-    };
-    let has_it =
-        |bag: &BTreeMap<String, String>| bag.get("cluster-id").is_some_and(|id| *id == cluster);
-    let are_all_known = expected.iter().all(|unit| {
-        *unit == facts.unit || peer.units.get(unit).is_some_and(|bag| bag.contains_key("state"))
-    });
-    let dying = peer.bags_of_dying(facts.goal.as_ref()).map(|(_, bag)| bag);
-    are_all_known && !peer.units.values().chain(dying).any(has_it)
 }
 
 /// Orders statuses by how urgently they need the operator.

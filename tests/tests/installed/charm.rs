@@ -62,7 +62,11 @@ async fn hosts_run_a_unit_of_the_charm() {
     let backup = action(&lab, "create-backup", "backup-id");
     client("del key");
     until(&lab, "grep DeleteRange /var/log/quorate-etcd-0/audit.log").await;
-    assert_eq!(action(&lab, &format!("restore backup-id={backup}"), "backup-id"), backup);
+    let restore = format!("restore backup-id={backup}");
+    let plan = lab.run_on(HOST, &format!("{MODEL} run etcd/0 {restore}"));
+    let plan: Value = serde_json::from_str(&plan).unwrap();
+    let token = plan["results"]["confirm"].as_str().unwrap();
+    assert_eq!(action(&lab, &format!("{restore} confirm={token}"), "backup-id"), backup);
     becomes_active(&lab).await;
     assert_eq!(client("get key"), "key\nkept\n");
     until(&lab, "systemctl is-active quorate-etcd-0-backup").await;

@@ -75,12 +75,16 @@ impl Context<'_> {
         Decision { steps, status }
     }
 
-    /// A backup may be older than authentication or its users. The unit that restored it is alone in the new cluster until
-    /// the Juju leader follows, which takes long if the leader's machine is down.
+    /// A backup may be older than authentication or its users. The unit that announces the new cluster does not wait for
+    /// the Juju leader, whose machine may be down.
     pub(super) fn has_restored(&self) -> bool {
+        let unrecorded = Restore::missing_in(self.peer, &self.peer.app);
+        let Some(replacement) = unrecorded.and_then(|restore| restore.replacement) else {
+            return false;
+        };
         self.options.is_on
-            && self.member.is_some_and(|member| member.members.len() == 1)
-            && Restore::missing_in(self.peer, &self.peer.app).is_some()
+            && self.member.is_some()
+            && replacement.unit == self.facts.unit.to_string()
     }
 
     /// The member, its users and this application's marker roles, if the member has answered.

@@ -60,7 +60,7 @@ pub enum BackupError {
     /// A run of `quoratectl` failed.
     #[error(transparent)]
     Quoratectl(#[from] QuoratectlError),
-    /// This unit's data cannot be replaced.
+    /// The file to restore cannot be delivered to the member.
     #[error(transparent)]
     Restore(#[from] RestoreError),
     /// A file could not be read or written. Blocks the unit, but does not fail the hook.

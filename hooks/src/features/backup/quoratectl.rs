@@ -6,7 +6,7 @@ use std::process::Command;
 use std::time::Duration;
 
 pub use json_types::quoratectl::Backup;
-use json_types::quoratectl::Restored;
+use json_types::quoratectl::Exported;
 use juju::Config;
 use serde::de::DeserializeOwned;
 
@@ -58,16 +58,6 @@ pub enum RestorePoint {
 }
 
 impl RestorePoint {
-    /// A lower bound for the revision at this point.
-    pub(crate) fn revision_min(&self, backups: &[Backup]) -> u64 {
-        let backup = match self {
-            Self::Revision(revision, _) => return *revision,
-            Self::Id(id) => backups.iter().find(|backup| backup.id == *id),
-            Self::Time(..) => backups.iter().min_by_key(|backup| backup.revision),
-        };
-        backup.map_or(0, |backup| backup.revision)
-    }
-
     fn flags(&self) -> impl Iterator<Item = String> {
         let (flag, line) = match self {
             Self::Id(id) => (format!("--id={id}"), None),
@@ -253,34 +243,20 @@ impl<'a> Quoratectl<'a> {
         self.list_within(PROBE_MAX, &[PROBE_RETRY])
     }
 
-    /// Restores into `data_dir` as a new cluster with only this unit's member. Returns the restored backup.
-    pub(crate) fn restore(
+    /// Writes the state at `point` to the new snapshot file `file`. Returns the backup, with the file's revision.
+    pub(super) fn export(
         &self,
         point: &RestorePoint,
-        data_dir: &Path,
-        peer_url: &str,
-        token: &str,
-        bump: u64,
+        file: &Path,
     ) -> Result<Backup, QuoratectlError> {
-        let name = self.unit.paths.unit();
-        let mut command = self.command(&["backup", "restore", "--from", &self.store]);
-        command.args(point.flags()).arg("--data-dir").arg(data_dir).args(["--name", name]);
-        command.args(["--initial-cluster", &format!("{name}={peer_url}")]);
-        command.args(["--initial-advertise-peer-urls", peer_url, "--initial-cluster-token", token]);
-        command.args(["--bump-revision", &bump.to_string(), "--mark-compacted"]);
+        let mut command = self.command(&["backup", "export", "--from", &self.store]);
+        command.args(point.flags()).arg(file);
         match parse(&self.run(command, TRANSFER_MAX)?)? {
-            Restored { backup, lost: None, .. } => Ok(backup),
-            Restored { backup: Backup { id, time, .. }, .. } => {
+            Exported { backup, lost: None, .. } => Ok(backup),
+            Exported { backup: Backup { id, time, .. }, .. } => {
                 Err(QuoratectlError::Damaged { id, time })
             }
         }
-    }
-
-    /// Records in the store that `revision` is in use. Returns the highest revision that the store knows.
-    pub(crate) fn reserve(&self, revision: u64) -> Result<u64, QuoratectlError> {
-        let revision = format!("--revision={revision}");
-        let command = self.command(&["backup", "reserve", "--from", &self.store, &revision]);
-        parse(&self.run(command, LIST_MAX)?)
     }
 
     fn list_within(
@@ -318,7 +294,7 @@ impl<'a> Quoratectl<'a> {
     }
 
     fn run(&self, command: Command, time_max: Duration) -> Result<String, QuoratectlError> {
-        let is_restore = command.get_args().any(|word| word == "restore");
+        let is_restore = command.get_args().any(|word| word == "restore" || word == "export");
         let finished = self.unit.host.output(command, time_max).map_err(|error| match error {
             CommandError::TimedOut { .. } => {
                 QuoratectlError::StoreTimedOut { store: self.store.clone(), time_max }

@@ -24,6 +24,7 @@ pub(crate) enum UnitText<'a> {
     Removed,
     LeftWithStorage { unit: &'a UnitName },
     OtherCluster { own: &'a str, known: &'a str },
+    ClusterReplaced { known: &'a str },
     ClusterLost { has_archive: bool },
     TlsFilesUnusable { reason: &'a str },
     GoalStateFails,
@@ -79,6 +80,10 @@ impl fmt::Display for UnitText<'_> {
                     "this unit's data belongs to cluster {own}, not {known}: remove this unit"
                 )
             }
+            Self::ClusterReplaced { known } => write!(
+                f,
+                "cluster {known} has replaced this unit's: check that its units are reachable"
+            ),
             Self::ClusterLost { has_archive } => write!(
                 f,
                 "no unit has the data of this cluster{}: juju add-unit --attach-storage, or run restore",

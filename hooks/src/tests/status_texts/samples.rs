@@ -108,7 +108,8 @@ fn unit(names: &Names) -> Texts {
         Waiting: OtherNotReady { unit: &names.unit }, Joining { reason }, CatchingUp, NotResponding { service };
         Maintenance: Starting { reason }, Rejoining, Removed;
         Blocked: CannotStart { reason, service }, Diverged { service }, ServiceDown { service }, LeftWithStorage { unit: &names.unit },
-            OtherCluster { own: CLUSTER, known: CLUSTER }, ClusterLost { has_archive: true },
+            OtherCluster { own: CLUSTER, known: CLUSTER }, ClusterReplaced { known: CLUSTER },
+            ClusterLost { has_archive: true },
             OtherBlocked { unit: &names.unit }, TlsFilesUnusable { reason }, OtherCannotLeave { unit: &names.unit };
     } except Healthy, Unhealthy)
 }

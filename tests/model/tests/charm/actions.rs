@@ -328,6 +328,28 @@ pub fn done(etcd: &Etcd, unit: &str, action: &str, params: Value) -> Outcome {
     outcome
 }
 
+/// Runs an action that has to show a plan, and returns `params` with the plan's token.
+pub fn planned(etcd: &Etcd, unit: &str, action: &str, mut params: Value) -> Value {
+    let plan = failed(etcd, unit, action, params.clone());
+    assert!(plan.message.starts_with("nothing was changed"), "{action}: {}", plan.message);
+    params["confirm"] = plan.results["confirm"].clone().into();
+    params
+}
+
+/// Runs an action that needs a confirmation, and has to complete with it.
+pub fn confirmed(etcd: &Etcd, unit: &str, action: &str, params: Value) -> Outcome {
+    done(etcd, unit, action, planned(etcd, unit, action, params))
+}
+
+/// Runs an action that may fail, and once more with the token if it shows a plan.
+pub fn try_confirmed(etcd: &Etcd, unit: &str, action: &str, mut params: Value) {
+    let Ok(outcome) = etcd.model.run_action(unit, action, &params) else { return };
+    if let Some(token) = outcome.results.get("confirm") {
+        params["confirm"] = token.clone().into();
+        drop(etcd.model.run_action(unit, action, &params));
+    }
+}
+
 /// Runs an action that has to fail.
 pub fn failed(etcd: &Etcd, unit: &str, action: &str, params: Value) -> Outcome {
     let outcome = run(etcd, unit, action, params);

@@ -5,10 +5,10 @@ use std::process::Command;
 
 use model::{Model, Options};
 use quorate_tests::{Port, Process, Recipes, Server};
-use serde_json::json;
+use serde_json::{Value, json};
 use tls::make::Pair;
 
-use crate::actions::done;
+use crate::actions::{done, planned};
 use crate::auth::requirer::{authority, pair};
 use crate::auth::{assert_refused, shows};
 use crate::common::{APP, Etcd, Etcdctl, with_files};
@@ -29,8 +29,10 @@ pub fn guide_for_charmed_etcd_runs_as_printed() {
     let etcd = Etcd::of(Model::new(options).unwrap());
     etcd.allow_update_status();
     save_snapshot(&etcd, directory.path());
-    let mut follow =
-        |step: &str| guide.take(step).lines().for_each(|line| run(&etcd, directory.path(), line));
+    let mut plan = Value::Null;
+    let mut follow = |step: &str| {
+        guide.take(step).lines().for_each(|line| run(&etcd, directory.path(), line, &mut plan))
+    };
     follow("Deploy");
     follow("Restore");
 
@@ -104,8 +106,8 @@ fn save_snapshot(etcd: &Etcd, directory: &Path) {
     ]);
 }
 
-/// Runs one line of the guide.
-fn run(etcd: &Etcd, directory: &Path, line: &str) {
+/// Runs one line of the guide. `plan` holds the parameters that confirm the last plan.
+fn run(etcd: &Etcd, directory: &Path, line: &str, plan: &mut Value) {
     let model = &etcd.model;
     let words: Vec<_> = line.split_whitespace().take_while(|word| *word != "#").collect();
     match words[..] {
@@ -128,7 +130,10 @@ fn run(etcd: &Etcd, directory: &Path, line: &str) {
             model.attach_resource(app, name, &directory.join(file)).unwrap();
         }
         ["juju", "run", unit, action, "--wait", _, "snapshot=true"] => {
-            done(etcd, unit, action, json!({ "snapshot": true }));
+            *plan = planned(etcd, unit, action, json!({ "snapshot": true }));
+        }
+        ["juju", "run", unit, action, "--wait", _, "snapshot=true", "confirm=TOKEN"] => {
+            done(etcd, unit, action, plan.take());
         }
         ["juju", "integrate", one, other] => drop(model.relate(one, other).unwrap()),
         // That charm is not in the model.

@@ -168,7 +168,7 @@ fn ca_rotation_ends_without_update_status(juju: Version) {
     let trust = || etcd.peer_bag(APP)["tls-trust"].clone();
     let old = trust();
     let params = serde_json::json!({"authority": true});
-    etcd.model.run_action(&etcd.juju_leader(), "renew-certificates", &params).unwrap();
+    crate::actions::confirmed(&etcd, &etcd.juju_leader(), "renew-certificates", params);
     let took = time_until(&etcd, "the old CA is dropped", || !trust().contains(&old));
     assert!(took.as_secs() >= 240, "{took:?}");
     assert_within(took, 300);

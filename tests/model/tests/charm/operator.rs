@@ -86,7 +86,8 @@ pub fn add(suite: &mut Suite<'_>) {
         backups::restore::backups_restore_by_time_refuses_a_store_that_lacks_the_last_backup,
         backups::restore::backups_restore_into_a_fresh_application,
         backups::encryption::backups_are_encrypted_and_restored_with_a_secret,
-        backups::restore::backups_restore_that_is_killed_is_undone,
+        backups::restore::backups_restore_that_is_killed_is_followed,
+        backups::restore::backups_restore_without_a_controller_or_without_data,
         backups::schedule::backups_with_tls_and_authentication
     );
     cases!(suite.case_with(backups::s3::minio()), backups::s3::backups_go_to_a_related_bucket);

@@ -72,7 +72,14 @@ fn undo_a_write(juju: &Workstation, guide: &mut Recipes) {
     let backups: Vec<Value> = serde_json::from_str(listed["backups"].as_str().unwrap()).unwrap();
     let time = backups.last().unwrap()["time"].as_str().unwrap();
     juju.store().put("key", "wrong");
-    juju.run(&guide.take("Restore to a point").replace("2026-01-31T12:00:00Z", time));
+    let script = guide.take("Restore to a point").replace("2026-01-31T12:00:00Z", time);
+    let (show, confirm) = script.split_at(script.rfind("juju run").unwrap());
+    let plan = juju.try_run(show).unwrap();
+    juju.run(
+        &confirm
+            .replace("ID", result(&plan, "backup-id"))
+            .replace("TOKEN", result(&plan, "confirm")),
+    );
     // The machine of a later unit has no such directory.
     juju.run("juju config etcd backup-directory=");
 }
@@ -117,15 +124,14 @@ pub fn guide_for_recovery_runs_as_printed() {
     let (mut guide, juju) = (Recipes::of("juju recovery"), Workstation::new(Version::V3_6, 72));
     juju.run(&format!("juju deploy {CHARM} etcd -n 2\njuju status"));
     juju.store().put("key", "value");
-    let survives = |recover: &mut dyn FnMut(&str)| {
+    let survives = |recover: &mut dyn FnMut()| {
         assert_eq!(juju.store().get_everywhere("key"), vec![Some("value".to_owned()); 2]);
-        let (before, mut plan) = (juju.admin("etcd/0", "status"), Value::Null);
+        let before = juju.admin("etcd/0", "status");
         juju.power_off("etcd/1");
         juju.settle("the action shows a plan", || {
-            plan = juju.results("etcd/0", "rebuild-cluster");
-            plan["confirm"].is_string()
+            juju.results("etcd/0", "rebuild-cluster")["confirm"].is_string()
         });
-        recover(plan["confirm"].as_str().unwrap());
+        recover();
         let is_recovered = |unit| {
             let status = juju.admin(unit, "status");
             status["state"] == "member" && status["cluster_id"] != before["cluster_id"]
@@ -135,14 +141,20 @@ pub fn guide_for_recovery_runs_as_printed() {
         juju.settle("the other unit has joined", || is_recovered("etcd/1"));
         juju.becomes_healthy();
     };
-    survives(&mut |token| {
-        let script = guide.take("With Juju").replace("etcd-1-d6979e8119cef18b", token);
+    survives(&mut || {
+        let script = guide.take("With Juju");
         let (show, confirm) = script.split_once('\n').unwrap();
-        assert!(juju.try_run(show).unwrap().contains(token));
-        juju.run(&confirm.replace("etcd/1", "etcd/0"));
+        let plan = juju.try_run(show).unwrap();
+        juju.run(&confirm.replace("etcd/1", "etcd/0").replace("TOKEN", result(&plan, "confirm")));
     });
-    survives(&mut |_| drop(juju.exec("etcd/0", &guide.take("by hand")).unwrap()));
+    survives(&mut || drop(juju.exec("etcd/0", &guide.take("by hand")).unwrap()));
     assert_eq!(juju.store().get_everywhere("key"), vec![Some("value".to_owned()); 2]);
+}
+
+/// The result `key` in the YAML output of `juju run`.
+fn result<'a>(output: &'a str, key: &str) -> &'a str {
+    let value = output.lines().find_map(|line| line.strip_prefix(key)?.strip_prefix(": "));
+    value.expect(output).trim_matches(['"', '\''])
 }
 
 fn pairs<'a>(words: &[&'a str]) -> Vec<(&'a str, &'a str)> {

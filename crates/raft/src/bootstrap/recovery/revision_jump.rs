@@ -3,11 +3,6 @@
 //!
 //! The v2 index rises by the same amount: see
 //! `store::v2::Index::after_skipping`.
-//!
-//! The charm restores without a member. `hooks/src/features/backup/restore/attempt.rs` computes a `--bump-revision`:
-//! [`REVISIONS_SKIPPED`] plus the distance from a lower bound of the data's revision to the highest known revision. The
-//! result exceeds that of `after_recorded` if the bound is not exact. The charm repeats the constant, because this
-//! crate would bring openraft, tokio and SQLite into the hooks. Change both constants together.
 
 /// The default revision bump of a recovery: more revisions than the lost members can have been ahead.
 pub const REVISIONS_SKIPPED: i64 = 1_000_000_000;

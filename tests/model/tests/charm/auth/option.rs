@@ -11,6 +11,7 @@ use super::{
     assert_refused, becomes_enabled, deployed, done, generated_root, is_enabled, restarts, shows,
     users,
 };
+use crate::actions::confirmed;
 use crate::common::{APP, Etcd, Etcdctl, SteadyWrites, unpacked, with_files};
 
 const ANONYMOUS: &str = "user name is empty";
@@ -79,7 +80,7 @@ pub fn related_applications_keep_working(juju: Version) {
 
     // The backup is older than authentication, and no hook runs on the Juju leader before the checks.
     let follower = etcd.others(&etcd.juju_leader()).remove(0);
-    done(&etcd, &follower, "restore", json!({ "backup-id": early }));
+    confirmed(&etcd, &follower, "restore", json!({ "backup-id": early }));
     assert_eq!(users(&etcd, &follower)["enabled"], true);
     becomes_enabled(&etcd);
     app.put("key", "restored");
@@ -216,7 +217,7 @@ pub fn snapshot_restore_and_rebuild_keep_authentication() {
         assert_refused(&client, &["get", "key"], ANONYMOUS);
         assert_eq!(client.run(&["--user", &root, "get", "key"]).unwrap(), "key\nsaved\n");
     };
-    done(&etcd, "etcd/0", "restore", json!({ "snapshot": true }));
+    confirmed(&etcd, "etcd/0", "restore", json!({ "snapshot": true }));
     is_protected();
     etcd.becomes_healthy();
     etcd.model.force_remove_unit("etcd/1").unwrap();

@@ -6,7 +6,7 @@ mod mock;
 use serde_json::json;
 
 use super::{EVERY_SECOND, all_have, create, saved, shows};
-use crate::actions::done;
+use crate::actions::confirmed;
 use crate::common::{APP, Etcd};
 use mock::{ACCOUNT, CREDENTIAL, Dialect, Mock};
 
@@ -47,7 +47,7 @@ pub fn backups_go_to_azure_or_gcs() {
     let backup = create(&etcd, UNIT);
     assert!(azure.state().objects.keys().all(|name| name.starts_with("prod/")));
     etcd.store().put("key", "mistake");
-    done(&etcd, UNIT, "restore", backup);
+    confirmed(&etcd, UNIT, "restore", backup);
     all_have(&etcd, "wanted");
 
     let second = relate("gcs");

@@ -3,7 +3,7 @@
 use serde_json::json;
 
 use super::{EVERY_SECOND, all_have, create, saved, shows, with_directory};
-use crate::actions::{done, failed};
+use crate::actions::{confirmed, failed};
 use crate::common::APP;
 
 /// A key pair that was made for this test.
@@ -25,7 +25,7 @@ pub fn backups_are_encrypted_and_restored_with_a_secret() {
     let secret = etcd.model.add_secret(&[("identity", PRIVATE)]).unwrap();
     etcd.model.grant_secret(&secret, APP).unwrap();
     etcd.model.set_config(APP, &[("backup-identity", &secret)]).unwrap();
-    done(&etcd, "etcd/0", "restore", backup);
+    confirmed(&etcd, "etcd/0", "restore", backup);
     all_have(&etcd, "wanted");
 
     etcd.model.set_config(APP, &[("backup-encrypt-to", "")]).unwrap();

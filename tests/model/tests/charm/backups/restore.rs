@@ -1,16 +1,17 @@
 //! Action `restore`.
 
 use std::fs;
+use std::path::Path;
 
 use model::{Fault, FaultKind, Options};
 use serde_json::json;
 
 use super::{NO_SCHEDULE, all_have, create, with_directory};
-use crate::actions::{done, failed};
-use crate::common::{APP, CLOSED, Etcd, is_extended};
+use crate::actions::{confirmed, done, failed, planned};
+use crate::common::{APP, CLOSED, Etcd, Etcdctl, is_extended};
 
 /// Restores three units. Then restores again on one unit while the other two are down. Those two come back with a
-/// quorum of the replaced cluster.
+/// write that the restored cluster lacks, and keep it until the operator chooses.
 pub fn backups_restore_three_units_even_after_quorum_loss() {
     let directory = tempfile::tempdir().unwrap();
     let etcd = with_directory(71, 3, &directory, &[NO_SCHEDULE, CLOSED[0], CLOSED[1]]);
@@ -19,23 +20,51 @@ pub fn backups_restore_three_units_even_after_quorum_loss() {
     etcd.store().put("key", "later");
     let unit = etcd.others(&etcd.juju_leader()).remove(0);
     let cluster = etcd.peer_bag(APP)["cluster-id"].clone();
-    done(&etcd, &unit, "restore", backup.clone());
+    let plan = failed(&etcd, &unit, "restore", backup.clone());
+    assert!(
+        plan.results["output"].contains("the data of this cluster"),
+        "{}",
+        plan.results["output"]
+    );
+    all_have(&etcd, "later");
+    let restored = confirmed(&etcd, &unit, "restore", backup.clone()).results;
+    for other in etcd.others(&unit) {
+        let status = etcd.agent(&other).unwrap_or_default();
+        assert!(status["is_ready"] != true || status["cluster_id"] != cluster, "{other}: {status}");
+    }
     all_have(&etcd, "saved");
+    assert_eq!(etcd.peer_bag(APP)["cluster-id"], restored["cluster-id"]);
+    assert!(Path::new(&restored["old-data"]).is_dir());
     for unit in etcd.units() {
-        assert_eq!(directories_of(&etcd, &unit, &cluster), 1, "{unit} keeps its old data");
+        assert_eq!(archives_of(&etcd, &unit, &cluster), 1, "{unit} keeps its old data");
     }
 
     let seen = etcd.store().put("key", "later");
+    all_have(&etcd, "later");
     for lost in etcd.others(&unit) {
         etcd.model.kill_machine(&lost).unwrap();
     }
-    done(&etcd, &unit, "restore", backup);
+    let again = confirmed(&etcd, &unit, "restore", backup).results;
     let alone = etcd.store_of(std::slice::from_ref(&unit));
     assert_eq!(alone.get("key").as_deref(), Some("saved"));
     assert!(alone.put("key", "alone") > seen, "a revision came twice");
     for lost in etcd.others(&unit) {
         etcd.model.start_machine(&lost).unwrap();
     }
+    etcd.allow_update_status();
+    etcd.settle("the returned units report the conflict", |etcd| {
+        let units = etcd.model.status().units;
+        etcd.others(&unit).iter().all(|lost| units[lost].status.message.contains("diverged"))
+    });
+    for lost in etcd.others(&unit) {
+        assert_eq!(
+            archives_of(&etcd, &lost, &restored["cluster-id"]),
+            0,
+            "{lost} has archived its writes"
+        );
+    }
+    let (code, choice) = etcd.admin(&unit, &["choose", "--keep", &again["cluster-id"]]);
+    assert_eq!(code, Some(0), "{choice}");
     all_have(&etcd, "alone");
 }
 
@@ -70,60 +99,97 @@ pub fn backups_restore_into_a_fresh_application() {
     let line = refusal(json!({ "revision": wanted }));
     assert!(line.contains("cannot tell which") && line.contains("parameter line"), "{line}");
     all_have(&etcd, "fresh");
-    done(&etcd, "etcd/0", "restore", json!({ "revision": wanted, "line": 1 }));
+    confirmed(&etcd, "etcd/0", "restore", json!({ "revision": wanted, "line": 1 }));
     etcd.model.add_units(APP, 1, &[]).unwrap();
     all_have(&etcd, "saved");
 }
 
-/// Wherever the action is killed, the next hook brings back the data from before the restore.
-pub fn backups_restore_that_is_killed_is_undone() {
+/// An action that is killed has either changed nothing, or the next hook adopts the restored cluster.
+pub fn backups_restore_that_is_killed_is_followed() {
     let directory = tempfile::tempdir().unwrap();
     let etcd = with_directory(74, 1, &directory, &[NO_SCHEDULE]);
     etcd.store().put("key", "saved");
     let backup = create(&etcd, "etcd/0");
-    done(&etcd, "etcd/0", "restore", backup.clone());
-    let calls = etcd
-        .model
-        .journal()
-        .iter()
-        .rfind(|entry| entry.hook == "action:restore")
-        .unwrap()
-        .tool_calls;
-    etcd.store().put("key", "later");
-    let die = |after_tool_calls, what| {
-        let hook = Some("restore".to_owned());
+    confirmed(&etcd, "etcd/0", "restore", backup.clone());
+    let journal = etcd.model.journal();
+    let calls = journal.iter().rfind(|entry| entry.hook == "action:restore").unwrap().tool_calls;
+    let value_after_kill = |after_tool_calls, what| {
+        etcd.store().put("key", "later");
+        let params = planned(&etcd, "etcd/0", "restore", backup.clone());
+        let (hook, is_power_lost) = (Some("restore".to_owned()), what == FaultKind::KillMachine);
         etcd.model.inject(Fault { unit: "etcd/0".to_owned(), hook, after_tool_calls, what });
-        let outcome = etcd.model.run_action("etcd/0", "restore", &backup).unwrap();
+        let outcome = etcd.model.run_action("etcd/0", "restore", &params).unwrap();
         assert_eq!(outcome.status, "failed", "after {after_tool_calls} of {calls} calls");
-    };
-    let has = |value| {
+        if is_power_lost {
+            etcd.model.start_machine("etcd/0").unwrap();
+        }
+        etcd.allow_update_status();
         etcd.model.update_status();
         etcd.model.drain().unwrap();
-        etcd.settle("the unit is well", |etcd| etcd.what_is_wrong().is_none());
-        assert_eq!(etcd.store().get("key").as_deref(), Some(value));
+        etcd.settle("the application has the member's cluster", |etcd| {
+            let served = etcd.agent("etcd/0").unwrap_or_default();
+            served["cluster_id"] == etcd.peer_bag(APP)["cluster-id"]
+                && etcd.what_is_wrong().is_none()
+        });
+        assert!(!etcd.data_dir("etcd/0").with_extension("restoring").exists());
+        etcd.store().get("key").unwrap()
     };
-    // The action swaps the directories about halfway through its tool calls, and announces the restore before the last
-    // quarter.
-    let late = calls * 3 / 4;
-    for place in (calls * 2 / 5..late).filter(|_| is_extended()) {
-        die(place, FaultKind::KillHook);
-        has("later");
+    // The member restores after about three fifths of the action's tool calls.
+    let (early, late) = (calls * 2 / 5, calls * 3 / 4);
+    assert_eq!(value_after_kill(early, FaultKind::KillHook), "later");
+    for place in (early + 1..late).filter(|_| is_extended()) {
+        value_after_kill(place, FaultKind::KillHook);
     }
-    die(late, FaultKind::KillMachine);
-    etcd.model.start_machine("etcd/0").unwrap();
-    has("later");
-    die(late, FaultKind::KillHook);
-    assert_eq!(etcd.store().get("key").as_deref(), Some("saved"), "it died before the exchange");
-    done(&etcd, "etcd/0", "restore", backup.clone());
-    has("saved");
+    assert_eq!(value_after_kill(late, FaultKind::KillMachine), "saved");
+    assert_eq!(value_after_kill(late, FaultKind::KillHook), "saved");
 }
 
-/// How many folders beside the unit's data directory hold a member of `cluster`.
-fn directories_of(etcd: &Etcd, unit: &str, cluster: &str) -> usize {
-    let folders = fs::read_dir(etcd.data_dir(unit).parent().unwrap()).unwrap().flatten();
+/// The operator restores over ssh while Juju is down. Later the only unit that is left loses its data.
+pub fn backups_restore_without_a_controller_or_without_data() {
+    let directory = tempfile::tempdir().unwrap();
+    let etcd = with_directory(77, 2, &directory, &[NO_SCHEDULE]);
+    etcd.store().put("key", "saved");
+    let (backup, unit) = (create(&etcd, "etcd/0"), etcd.others(&etcd.juju_leader()).remove(0));
+    let file = etcd.data_dir(&unit).with_file_name("saved.db").display().to_string();
+    let client = Etcdctl::new(&etcd.client_url("etcd/0"), None);
+    client.run(&["--command-timeout=60s", "snapshot", "save", &file]).unwrap();
+    etcd.store().put("key", "later");
+    etcd.model.stop_controller();
+    let (_, plan) = etcd.admin(&unit, &["restore", &file]);
+    let (code, restored) =
+        etcd.admin(&unit, &["restore", &file, "--confirm", plan["confirmation"].as_str().unwrap()]);
+    assert_eq!(code, Some(0), "{restored}");
+    etcd.eventually("both members serve the restored data", || {
+        let statuses = etcd.units().into_iter().map(|unit| etcd.agent(&unit).unwrap_or_default());
+        let serving = statuses.filter(|status| {
+            status["cluster_id"] == restored["cluster_id"] && status["is_ready"] == true
+        });
+        (serving.count() == 2).then_some(())
+    });
+    etcd.model.start_controller();
+    etcd.allow_update_status();
+    etcd.settle("the application follows", |etcd| {
+        restored["cluster_id"] == etcd.peer_bag(APP)["cluster-id"]
+    });
+    all_have(&etcd, "saved");
+
+    etcd.store().put("key", "later");
+    etcd.model.force_remove_unit(&etcd.others(&unit)[0]).unwrap();
+    etcd.model.kill_machine(&unit).unwrap();
+    fs::remove_dir_all(etcd.data_dir(&unit).join("member")).unwrap();
+    etcd.model.start_machine(&unit).unwrap();
+    super::shows(&etcd, "blocked", "no unit has the data");
+    confirmed(&etcd, &unit, "restore", backup);
+    all_have(&etcd, "saved");
+}
+
+/// How many archives in the unit's data directory hold a member of `cluster`.
+fn archives_of(etcd: &Etcd, unit: &str, cluster: &str) -> usize {
+    let folders = fs::read_dir(etcd.data_dir(unit)).unwrap().flatten();
+    let archives = folders.filter(|folder| folder.file_name().to_string_lossy().contains(".old-"));
     let identities =
-        folders.filter_map(|folder| fs::read_to_string(folder.path().join("member/identity")).ok());
-    identities.filter(|identity| identity.contains(cluster)).count()
+        archives.filter_map(|archive| fs::read_to_string(archive.path().join("identity")).ok());
+    identities.filter(|identity| identity.contains(&format!("\ncluster {cluster}"))).count()
 }
 
 /// Each unit has a store of its own, as with a `backup-directory` that is not shared.
@@ -143,6 +209,6 @@ pub fn backups_restore_by_time_refuses_a_store_that_lacks_the_last_backup() {
     let refusal = failed(&etcd, "etcd/0", "restore", time.clone()).message;
     assert!(refusal.contains("lacks the application's last backup"), "{refusal}");
     etcd.store().put("key", "third");
-    done(&etcd, "etcd/1", "restore", time);
+    confirmed(&etcd, "etcd/1", "restore", time);
     all_have(&etcd, "second");
 }

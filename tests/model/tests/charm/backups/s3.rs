@@ -8,7 +8,7 @@ use quorate_tests::Port;
 use serde_json::json;
 
 use super::{EVERY_SECOND, all_have, create, saved, shows};
-use crate::actions::done;
+use crate::actions::{confirmed, done};
 use crate::common::{APP, Etcd};
 
 const UNIT: &str = "etcd/0";
@@ -54,7 +54,7 @@ pub fn backups_go_to_a_related_bucket() {
     let more = done(&etcd, UNIT, "create-backup", json!({ "incremental": true }));
     assert_eq!(more.results["kind"], "incremental");
     assert!(root.join("minio/etcd-backups/prod").is_dir());
-    done(&etcd, UNIT, "restore", json!({ "time": wanted["time"] }));
+    confirmed(&etcd, UNIT, "restore", json!({ "time": wanted["time"] }));
     all_have(&etcd, "wanted");
 
     etcd.model.remove_relation(relation).unwrap();

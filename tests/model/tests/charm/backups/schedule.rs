@@ -5,7 +5,7 @@ use std::path::Path;
 use serde_json::json;
 
 use super::{EVERY_SECOND, create, saved, shows, with_directory};
-use crate::actions::{done, failed};
+use crate::actions::{confirmed, done, failed};
 use crate::common::{APP, Etcdctl, unpacked};
 
 /// With characters that an environment file has to quote.
@@ -45,7 +45,7 @@ pub fn backups_with_tls_and_authentication() {
     let revision = put("wanted");
     saved(&etcd, put("mistake"));
 
-    done(&etcd, "etcd/0", "restore", json!({ "revision": revision }));
+    confirmed(&etcd, "etcd/0", "restore", json!({ "revision": revision }));
     etcd.becomes_healthy();
     assert_eq!(run(&["--user", ROOT, "get", "--print-value-only", "key"]), "wanted\n");
     assert!(client.run(&["get", "key"]).is_err(), "authentication is restored too");

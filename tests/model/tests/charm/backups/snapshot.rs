@@ -9,7 +9,7 @@ use model::Version;
 use serde_json::json;
 
 use super::all_have;
-use crate::actions::{done, failed};
+use crate::actions::{confirmed, failed};
 use crate::common::{APP, Etcd, Etcdctl};
 
 /// Length of the SHA-256 checksum at the end of a snapshot.
@@ -46,18 +46,18 @@ pub fn backups_restore_from_a_snapshot_file(juju: Version) {
     assert!(line.contains("checksum"), "{line}");
     attach(&gzip(&snapshot));
     all_have(&etcd, "later");
-    done(&etcd, "etcd/1", "restore", json!({ "snapshot": true }));
+    confirmed(&etcd, "etcd/1", "restore", json!({ "snapshot": true }));
     all_have(&etcd, "saved");
     let seen_again = etcd.store().put("key", "later");
     assert!(seen_again > seen, "a revision was used twice");
 
     attach(&gzip(&tar("db", &snapshot[..snapshot.len() - CHECKSUM_BYTES])));
-    done(&etcd, "etcd/0", "restore", json!({ "snapshot": true }));
+    confirmed(&etcd, "etcd/0", "restore", json!({ "snapshot": true }));
     all_have(&etcd, "saved");
     assert!(etcd.store().put("key", "later") > seen_again, "a revision was used twice");
 
     attach(&gzip(&wrong_checksum));
-    done(&etcd, "etcd/0", "restore", json!({ "snapshot": true, "skip-hash-check": true }));
+    confirmed(&etcd, "etcd/0", "restore", json!({ "snapshot": true, "skip-hash-check": true }));
     all_have(&etcd, "saved");
 }
 

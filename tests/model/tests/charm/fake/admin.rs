@@ -17,7 +17,7 @@ const ALIVE_FOR: Duration = Duration::from_secs(5);
 /// The time from a member's start until it has probed the others.
 const FIRST_PROBE: Duration = Duration::from_secs(1);
 
-fn hex(id: u64) -> String {
+pub(super) fn hex(id: u64) -> String {
     format!("{id:016x}")
 }
 
@@ -34,6 +34,7 @@ impl World {
         match (words, member.identity) {
             (["status"], _) => success(&self.conditions.amend(member, self.status(member))),
             (["leave"], _) if member.state == State::Left => success(&json!({ "state": "left" })),
+            (["restore", file, flags @ ..], _) => self.restore(&name.clone(), file, flags),
             // These calls are not simulated.
             (["limit" | "recover" | "usage", ..], _) => refusal("unknown-path"),
             (_, Some(identity)) if member.state == State::Member => {
@@ -160,6 +161,7 @@ impl World {
             "is_ready": member.is_ready, "revision": cluster.map_or(0, |cluster| cluster.data.revision),
             "members": view.into_iter().flatten().map(describe).collect::<Vec<_>>(),
             "tombstones": tombstones,
+            "recovered_from": Vec::from_iter(cluster.iter().flat_map(|cluster| &cluster.replaced).copied().map(hex)),
             "health": (member.state == State::Member).then_some(health),
             "certificates_read_ms": (!member.variable("ETCD_CERT_FILE").is_empty()).then(|| (self.epoch + member.read_at).as_millis()),
         })

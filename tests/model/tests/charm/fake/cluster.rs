@@ -20,6 +20,8 @@ const LEARNER_MAX: Duration = Duration::from_secs(120);
 #[derive(Debug, Default)]
 pub(super) struct Cluster {
     pub(super) id: u64,
+    /// The clusters that this one was restored in place of.
+    pub(super) replaced: Vec<u64>,
     /// The member list, and each member's copy of it, by member ID.
     pub(super) entries: BTreeMap<u64, Entry>,
     pub(super) views: BTreeMap<u64, BTreeMap<u64, Entry>>,
@@ -114,6 +116,7 @@ impl World {
     }
 
     pub(super) fn run_members(&mut self) {
+        self.archive_replaced_members();
         for name in self.members.keys().cloned().collect::<Vec<_>>() {
             let member = self.members.get_mut(&name).unwrap();
             if member.reload_at <= self.now || member.state == State::Joining {

@@ -4,7 +4,7 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::fs;
 use std::hash::{DefaultHasher, Hasher};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use tls::make::{Inspected, Usage, inspect, verify_chain};
@@ -142,11 +142,14 @@ impl Member {
     }
 
     /// Archives the data of a former member, in order to join as a new one.
-    pub(super) fn archive(&mut self, now: Duration) {
+    pub(super) fn archive(&mut self, now: Duration) -> PathBuf {
         let (_, id) = self.identity.take().or(self.removed_identity.take()).unwrap();
         let archive = self.data_dir().join(format!("member.old-{}-{id:016x}", now.as_secs()));
-        fs::rename(self.data_dir().join("member"), archive).unwrap();
-        self.state = State::Joining;
+        fs::rename(self.data_dir().join("member"), &archive).unwrap();
+        (self.state, self.is_ready) = (State::Joining, false);
+        // A former member never bootstraps a cluster.
+        self.variables.remove("ETCD_INITIAL_CLUSTER_STATE");
+        archive
     }
 
     /// Whether this member, as the leader, refuses a join request with this name.

@@ -9,6 +9,7 @@ mod cluster;
 mod conditions;
 mod member;
 mod quoratectl;
+mod restore;
 mod status_rule;
 mod systemd;
 mod users;
@@ -62,7 +63,6 @@ pub struct World {
     members: BTreeMap<ServiceName, Member>,
     clusters: BTreeMap<u64, Cluster>,
     backups: Vec<quoratectl::Backup>,
-    reserved_revision: u64,
     last_id: u64,
     verifier: Verifier,
     /// Partitions and full disks.

@@ -7,14 +7,13 @@ use std::path::Path;
 use serde_json::{Value, json};
 
 use super::cluster::Data;
-use super::member::write_identity;
 use super::{Call, World};
 
 #[derive(Debug)]
 pub(super) struct Backup {
-    id: String,
-    cluster: u64,
-    data: Data,
+    pub(super) id: String,
+    pub(super) cluster: u64,
+    pub(super) data: Data,
 }
 
 impl Backup {
@@ -34,7 +33,6 @@ impl World {
             .map(String::as_str)
             .filter(|word| !word.starts_with("--write-out"))
             .collect();
-        let number = |flag: &str| call.flag(flag).unwrap().parse::<u64>().unwrap();
         match words[..2] {
             ["role", "list"] => self.log_in(&call.variables).map(|_| json!({})),
             ["backup", "list"] => Ok(self.backups.iter().map(Backup::describe).collect()),
@@ -42,22 +40,14 @@ impl World {
                 let (cluster, data) = self.log_in(&call.variables)?;
                 Ok(self.add_backup(cluster, data))
             }
-            ["backup", "reserve"] => {
-                self.reserved_revision = self.reserved_revision.max(number("--revision"));
-                Ok(self.reserved_revision.into())
-            }
-            ["backup", "restore"] => {
+            ["backup", "export"] => {
                 let backup = self
                     .backups
                     .iter()
                     .find(|backup| Some(backup.id.as_str()) == call.flag("--id"))
                     .ok_or("no such backup")?;
-                let (output, mut data) = (backup.describe(), backup.data.clone());
-                data.revision += number("--bump-revision");
-                let peer_url = call.flag("--initial-advertise-peer-urls").unwrap();
-                let identity = self.create_cluster(call.flag("--name").unwrap(), peer_url, data);
-                write_identity(Path::new(call.flag("--data-dir").unwrap()), identity);
-                Ok(output)
+                fs::write(words.last().unwrap(), &backup.id).unwrap();
+                Ok(backup.describe())
             }
             _ => panic!("quoratectl {words:?} is not simulated"),
         }

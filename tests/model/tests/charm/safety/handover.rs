@@ -5,6 +5,7 @@ use std::time::Duration;
 use model::{Fault, FaultKind, Version};
 use serde_json::json;
 
+use crate::actions::planned;
 use crate::common::{APP, Etcd, Generation, Provider, is_extended};
 use crate::safety::invariants::{History, check_hooks};
 
@@ -72,13 +73,14 @@ pub fn data_is_handed_over_after_power_loss_with_a_new_ca(juju: Version) {
         let (etcd, history) = with_data(juju);
         etcd.model.set_config(APP, &[("tls", "true")]).unwrap();
         etcd.settle("TLS is on", |etcd| phase(etcd, OLD).as_deref() == Some("tls"));
+        let params = planned(&etcd, OLD, "renew-certificates", json!({ "authority": true }));
         etcd.model.inject(Fault {
             unit: OLD.into(),
             hook: None,
             after_tool_calls,
             what: FaultKind::KillMachine,
         });
-        etcd.model.run_action(OLD, "renew-certificates", &json!({ "authority": true })).unwrap();
+        etcd.model.run_action(OLD, "renew-certificates", &params).unwrap();
         etcd.model.kill_machine(OLD).unwrap();
         replace_while_off(&etcd);
         is_handed_over(&etcd, history, None, Some("tls"));

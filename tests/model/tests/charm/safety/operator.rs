@@ -5,9 +5,10 @@ use std::ops::Range;
 use std::time::Duration;
 
 use model::{Fault, Options};
-use serde_json::{Value, json};
+use serde_json::json;
 use tempfile::TempDir;
 
+use crate::actions::{confirmed, done, try_confirmed};
 use crate::common::{APP, Etcd, Generation, Provider, is_extended, is_simulated};
 use crate::safety::catalog::{BACKUP_DIRECTORY, Catalog};
 use crate::safety::invariants::{History, Protection, check_hooks};
@@ -182,6 +183,9 @@ impl Operator<'_> {
             }
             Step::Reset(name) => model.reset_config(APP, name).unwrap(),
             // Juju refuses actions on a unit that is not installed yet, and the charm may refuse any.
+            Step::Action(unit, name, params) if name == "renew-certificates" => {
+                try_confirmed(etcd, unit, name, params.clone())
+            }
             Step::Action(unit, name, params) => drop(model.run_action(unit, name, params)),
             Step::Relate(endpoint) if endpoint == "certificates" => {
                 let generation =
@@ -241,12 +245,8 @@ impl Operator<'_> {
         // Faults that wait for a hook must not hit the actions.
         self.etcd.model.update_status();
         self.becomes_healthy();
-        let done = |action: &str, params: Value| {
-            let outcome = self.etcd.model.run_action(unit, action, &params).unwrap();
-            assert_eq!(outcome.status, "completed", "{action}: {}", outcome.message);
-            outcome.results
-        };
-        done("restore", json!({ "backup-id": done("create-backup", json!({}))["backup-id"] }));
+        let backup = done(self.etcd, unit, "create-backup", json!({})).results;
+        confirmed(self.etcd, unit, "restore", json!({ "backup-id": backup["backup-id"] }));
         self.becomes_healthy();
         self.perform(&Step::Reset("backup-directory".into()));
     }

@@ -283,6 +283,10 @@ impl Planner<'_> {
         }
         let mut params = Map::new();
         for (parameter, schema) in &self.catalog.actions[&name] {
+            // The operator takes this token from the plan.
+            if name == "renew-certificates" && parameter == "confirm" {
+                continue;
+            }
             let value = match schema["type"].as_str() {
                 Some("boolean") => json!(true),
                 Some("integer") => json!(1 + random.below(4)),

@@ -3,6 +3,7 @@
 use model::{End, Version};
 use serde_json::json;
 
+use crate::actions::confirmed;
 use crate::common::{APP, Etcd, Etcdctl};
 
 /// With one of three machines dead, a live unit is removed. Its member keeps serving, and its status gives the remedy.
@@ -59,9 +60,7 @@ pub fn replaced_secret_is_not_read_again(juju: Version) {
     let mut newest = trusted();
     for _ in 0..3 {
         let before = trusted();
-        let params = json!({ "authority": true });
-        let outcome = etcd.model.run_action("etcd/0", "renew-certificates", &params).unwrap();
-        assert_eq!(outcome.status, "completed", "{}", outcome.message);
+        confirmed(&etcd, "etcd/0", "renew-certificates", json!({ "authority": true }));
         newest = trusted().into_iter().filter(|one| !before.contains(one)).collect();
         assert_eq!(newest.len(), 1);
     }

@@ -6,6 +6,7 @@ mod member;
 mod neighbours;
 mod releases;
 mod renewals;
+mod restores;
 mod slow_member;
 mod stale_relations;
 mod status_messages;
@@ -78,6 +79,7 @@ pub fn add(suite: &mut Suite<'_>) {
     releases::add(suite);
     crate::removed_units::add_simulated(suite);
     renewals::add(suite);
+    restores::add(suite);
     slow_member::add(suite);
     stale_relations::add(suite);
     status_messages::add(suite);

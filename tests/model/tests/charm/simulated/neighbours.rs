@@ -5,6 +5,7 @@ use quorate_tests::cases;
 use serde_json::json;
 
 use super::{UNIT, healthy};
+use crate::actions::confirmed;
 use crate::auth::requirer::request;
 use crate::common::{APP, Etcd, Suite};
 
@@ -53,7 +54,7 @@ fn every_change_of_a_shared_secret_changes_the_databag() {
     };
     let (mut bag, mut secrets) = read();
     let first_ca = secrets[0]["tls-ca"].clone();
-    etcd.model.run_action(UNIT, "renew-certificates", &json!({ "authority": true })).unwrap();
+    confirmed(&etcd, UNIT, "renew-certificates", json!({ "authority": true }));
     etcd.settle("the requirer has only the new CA", |_| {
         let (new_bag, new_secrets) = read();
         assert_eq!(

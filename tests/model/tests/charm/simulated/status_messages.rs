@@ -9,6 +9,7 @@ use quorate_tests::cases;
 use serde_json::json;
 
 use super::{UNIT, healthy};
+use crate::actions::confirmed;
 use crate::common::{APP, Etcd, Generation, Provider, Suite};
 use crate::fake::{failure, refusal};
 
@@ -109,7 +110,7 @@ fn status_gives_no_advice_during_normal_operations(juju: Version) {
     etcd.model.add_units(APP, 1, &[]).unwrap();
     etcd.assert_no_advice("scale-out under TLS");
     let authority = json!({ "authority": true });
-    etcd.model.run_action(&etcd.juju_leader(), "renew-certificates", &authority).unwrap();
+    confirmed(&etcd, &etcd.juju_leader(), "renew-certificates", authority);
     etcd.assert_no_advice("new CA");
     let checksum = "7".repeat(64);
     etcd.world().releases.insert(checksum.clone(), "another release");
@@ -175,10 +176,10 @@ fn status_warns_that_an_archive_may_hold_lost_writes(juju: Version) {
     let backup = etcd.model.run_action(UNIT, "create-backup", &json!({})).unwrap();
     etcd.store().put("key", "newer than the backup");
     let parameters = json!({ "backup-id": backup.results["backup-id"] });
-    assert_eq!(etcd.model.run_action(UNIT, "restore", &parameters).unwrap().status, "completed");
+    confirmed(&etcd, UNIT, "restore", parameters);
     etcd.becomes_healthy();
     assert!(etcd.message(UNIT).ends_with(" may hold lost writes"), "{}", etcd.message(UNIT));
-    let archive = archive_in(etcd.data_dir(UNIT).parent().unwrap());
+    let archive = archive_in(&etcd.data_dir(UNIT));
     etcd.assert_shows(UNIT, archive.extension().unwrap().to_str().unwrap());
     std::fs::remove_dir_all(archive).unwrap();
     etcd.update();
@@ -242,7 +243,7 @@ fn status_shows_a_ca_rotation_until_credentials_are_packaged_again() {
         assert_eq!(outcome.status, "completed", "{}", outcome.message);
     };
     run("package-client-credentials", json!({}));
-    run("renew-certificates", json!({ "authority": true }));
+    confirmed(&etcd, UNIT, "renew-certificates", json!({ "authority": true }));
     etcd.assert_shows(UNIT, "rotating the CA (tls-grace)");
     etcd.settle("the rotation is over", |etcd| {
         etcd.assert_shows(UNIT, "run package-client-credentials");

@@ -4,6 +4,7 @@ use model::Version;
 use serde_json::json;
 
 use super::{answers_plain, becomes_tls, client, deployed, is_all_tls, starts, trusted};
+use crate::actions::{done, failed, planned};
 use crate::common::{APP, SteadyWrites};
 
 /// A new application with option `tls` never runs without it.
@@ -76,8 +77,11 @@ pub fn own_ca_is_rotated_while_the_juju_leader_moves_and_dies() {
     let other = etcd.others(&leader).remove(0);
     let refused = etcd.model.run_action(&other, "renew-certificates", &replace).unwrap();
     assert!(refused.message.contains("only the Juju leader"), "{}", refused.message);
-    let outcome = etcd.model.run_action(&leader, "renew-certificates", &replace).unwrap();
-    assert_eq!(outcome.status, "completed", "{}", outcome.message);
+    let replace = planned(&etcd, &leader, "renew-certificates", replace);
+    assert_eq!(trusted(&etcd), 1, "the plan changes nothing");
+    done(&etcd, &leader, "renew-certificates", replace.clone());
+    let again = failed(&etcd, &leader, "renew-certificates", replace).message;
+    assert!(again.contains("does not match the present plan"), "{again}");
     assert_eq!(trusted(&etcd), 2, "both are trusted for a while");
     etcd.model.step();
     etcd.model.move_leader(&other).unwrap();

@@ -4,6 +4,7 @@ use model::{End, Entry, Options, Version};
 use serde_json::json;
 
 use super::{GRACE, is_all_tls, relate_client, trusted};
+use crate::actions::try_confirmed;
 use crate::common::{APP, Etcd};
 use crate::safety::invariants::History;
 
@@ -69,7 +70,7 @@ fn happens(etcd: &Etcd, event: Event, random: &mut Random) {
     let one = &units[random.below(units.len() as u64) as usize];
     // The action may fail on a unit that is not installed yet or has no certificate.
     let renew = |unit: &str, authority: bool| {
-        drop(etcd.model.run_action(unit, "renew-certificates", &json!({"authority": authority})));
+        try_confirmed(etcd, unit, "renew-certificates", json!({"authority": authority}));
     };
     match event {
         Event::TurnOn => etcd.model.set_config(APP, &[("tls", "true")]).unwrap(),
