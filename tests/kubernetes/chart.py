@@ -40,7 +40,7 @@ class Case(Namespace):
         assert self.sh(claim) != before and ctl(2, "get greeting") == "greeting\nhello\n"
         restore = "".join(guide.take("Restore to a point"))
         self.sh(f"{back_up} --incremental", restore.replace("s3://bucket/prod", "backups").replace("2026-01-31T12:00:00Z", now))
-        assert [ctl(pod, "get app/greeting") for pod in range(3)] == ["app/greeting\nhello\n"] * 3
+        assert eventually(lambda: [ctl(pod, "get app/greeting") for pod in range(3)]) == ["app/greeting\nhello\n"] * 3
 
         assert self.sh(*guide.take("Install with kustomize")).endswith("\nOK\n")
         uninstall, delete = guide.take("Uninstall")

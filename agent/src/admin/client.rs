@@ -15,7 +15,6 @@ use thiserror::Error;
 use tokio::net::UnixStream;
 
 use super::command::Command;
-use super::routes::SNAPSHOT_TIME_MAX;
 use super::snapshot_file::{SaveError, SnapshotFile};
 
 /// Maximum response size: many times the status of the largest cluster.
@@ -91,7 +90,7 @@ fn request_with_timeout(command: &Command) -> Result<(StatusCode, String), Reque
             RequestError::Incomplete { path: path.clone(), reason: error.to_string() }
         })?;
     runtime.block_on(async {
-        let limit = if command.file.is_some() { 2 * SNAPSHOT_TIME_MAX } else { command.timeout };
+        let limit = command.timeout;
         let late = || RequestError::TimedOut { path, seconds: limit.as_secs() };
         tokio::time::timeout(limit, ask(command)).await.map_err(|_| late())?
     })

@@ -10,10 +10,12 @@ use json_types::requests::{
     ChangeRequest, ChooseRequest, CompactRequest, Empty, RecoverRequest, RemoveRequest,
     ResetRequest, TakeRequest, UsageQuery,
 };
+use json_types::restore::RestoreRequest;
 use serde::Serialize;
 use serde_json::Value;
 
 use super::limit_command::LimitCommand;
+use super::routes::SNAPSHOT_TIME_MAX;
 use crate::config::{ConfigError, usage_error};
 
 /// One request to a running member.
@@ -56,7 +58,7 @@ struct CommandLine {
     /// The member's --admin-socket. Default: ETCD_ADMIN_SOCKET, else admin-socket in /etc/quorate/quorate.yaml.
     #[arg(long, global = true, value_name = "path")]
     socket: Option<PathBuf>,
-    /// Seconds to wait for the response. The operation may continue after the timeout.
+    /// Seconds to wait for the response, except to snapshot and restore. The operation may continue after the timeout.
     #[arg(
         long,
         global = true,
@@ -151,6 +153,21 @@ enum AdminCommand {
         #[arg(long, value_name = "count", requires = "confirm")]
         bump_revision: Option<i64>,
     },
+    /// Replace the cluster's data with a snapshot: verify the file and print a plan, or carry out a confirmed plan.
+    Restore {
+        /// The snapshot, which may be etcd's. The member's user must be able to read it.
+        #[arg(value_parser = |path: &str| std::path::absolute(path))]
+        file: PathBuf,
+        /// The plan's confirmation token. Stops all members, and discards the writes after the snapshot.
+        #[arg(long, value_name = "token")]
+        confirm: Option<String>,
+        /// Accept a file without a checksum, such as a copy of a database.
+        #[arg(long)]
+        skip_hash_check: bool,
+        /// The least number of revisions to skip; 0 keeps the snapshot's revision and history.
+        #[arg(long, value_name = "count")]
+        bump_revision: Option<i64>,
+    },
     /// Take or release a cluster-wide lock, for example to restart one member at a time.
     // The charm of release 0.6 calls `turn`, and can run this release through `bin-source`.
     #[command(subcommand, alias = "turn", disable_help_subcommand = true)]
@@ -221,7 +238,10 @@ pub fn parse(args: &[String], socket: Option<&str>) -> Result<Parsed, ConfigErro
         let text = "no admin socket is configured; set --socket or ETCD_ADMIN_SOCKET";
         ConfigError::Usage(text.to_owned())
     })?;
-    let timeout = Duration::from_secs(line.timeout_s);
+    let timeout = match line.verb {
+        AdminCommand::Snapshot { .. } | AdminCommand::Restore { .. } => 2 * SNAPSHOT_TIME_MAX,
+        _ => Duration::from_secs(line.timeout_s),
+    };
     let file = match &line.verb {
         AdminCommand::Snapshot { file } => Some(file.clone()),
         _ => None,
@@ -281,6 +301,9 @@ fn request(verb: AdminCommand) -> (Method, String, Option<Value>) {
         }
         AdminCommand::Recover { confirm: Some(confirm), bump_revision } => {
             post("/v1/recovery", RecoverRequest { confirm, bump_revision })
+        }
+        AdminCommand::Restore { file, confirm, skip_hash_check, bump_revision } => {
+            post("/v1/restore", RestoreRequest { file, skip_hash_check, bump_revision, confirm })
         }
         AdminCommand::Lock(Lock::Take { name, ttl_s }) => {
             post("/v1/turn", TakeRequest { name, ttl_s: ttl_s.into() })
@@ -390,6 +413,12 @@ mod tests {
                 "POST",
                 "/v1/recovery",
                 Some(json!({ "confirm": "1f", "bump_revision": 0 })),
+            ),
+            (
+                "restore /s.db --confirm 1f",
+                "POST",
+                "/v1/restore",
+                Some(json!({ "file": "/s.db", "skip_hash_check": false, "confirm": "1f" })),
             ),
             ("lock release restart", "DELETE", "/v1/turn?name=restart", None),
             // The old name, which charms still use.

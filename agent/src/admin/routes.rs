@@ -20,7 +20,7 @@ use transport::rpc::caller::Connection;
 /// Longest work on one request; a compaction that waits for its rows may take minutes.
 const CALL_TIME_MAX: Duration = Duration::from_secs(600);
 
-/// Longest wait for a snapshot's first block, which follows the writing of the whole file.
+/// Longest wait for a restore, or for a snapshot's first block, which follows the writing of the whole file.
 pub(super) const SNAPSHOT_TIME_MAX: Duration = Duration::from_secs(3600);
 
 /// The admin operations.
@@ -43,6 +43,7 @@ enum Call {
     ReleaseLock,
     PlanRecovery,
     Recover,
+    Restore,
     Usage,
     ListLimits,
     SetLimit,
@@ -75,6 +76,7 @@ impl Call {
             Self::Choose => ("Choose", Administration),
             Self::LostKeys => ("LostKeys", Read),
             Self::Recover => ("Recover", Administration),
+            Self::Restore => ("Restore", Administration),
         }
     }
 }
@@ -94,6 +96,7 @@ const ROUTES: &[(&str, &[(Method, Call)])] = &[
     ("/v1/choose", &[(Method::POST, Call::Choose)]),
     ("/v1/lost-keys", &[(Method::GET, Call::LostKeys)]),
     ("/v1/recovery", &[(Method::GET, Call::PlanRecovery), (Method::POST, Call::Recover)]),
+    ("/v1/restore", &[(Method::POST, Call::Restore)]),
     ("/v1/usage", &[(Method::POST, Call::Usage)]),
     ("/v1/limits", &[(Method::GET, Call::ListLimits), (Method::POST, Call::SetLimit)]),
     ("/v1/limits/remove", &[(Method::POST, Call::RemoveLimit)]),
@@ -115,7 +118,11 @@ pub async fn answer(lifecycle: &Arc<Lifecycle>, uid: u32, request: Request<Incom
         let allowed: Vec<&str> = methods.iter().map(|(method, _)| method.as_str()).collect();
         return response::method_not_allowed(&allowed.join(", "));
     };
-    let limit = if *call == Call::Snapshot { SNAPSHOT_TIME_MAX } else { CALL_TIME_MAX };
+    let limit = if matches!(call, Call::Snapshot | Call::Restore) {
+        SNAPSHOT_TIME_MAX
+    } else {
+        CALL_TIME_MAX
+    };
     // Holds the recorder and not the member, which must be dropped for a leave or a recovery to finish.
     let recorder = lifecycle.member().map(|member| member.recorder.clone()).unwrap_or_default();
     let mut client = ClientIdentity::of(Api::Admin, &Connection::default(), request.headers());
@@ -133,7 +140,7 @@ pub async fn answer(lifecycle: &Arc<Lifecycle>, uid: u32, request: Request<Incom
         ))),
     };
     context.finish(RequestResult::Http(reply.status()), 0);
-    if matches!(call, Call::Leave | Call::Recover) {
+    if matches!(call, Call::Leave | Call::Recover | Call::Restore) {
         // The member has flushed for the last time, and the process may exit or restart next.
         recorder.flush().await;
     }
@@ -166,6 +173,7 @@ async fn dispatch(
         Call::LostKeys => response::of(calls::lost_keys(lifecycle).await),
         Call::PlanRecovery => response::of(calls::plan_recovery(lifecycle).await),
         Call::Recover => response::of(calls::recover(lifecycle, request).await),
+        Call::Restore => response::of(calls::restore(lifecycle, request).await),
         Call::Usage => response::of(calls::usage(lifecycle, request).await),
         Call::ListLimits => response::of(calls::list_limits(lifecycle).await),
         Call::SetLimit => response::of(calls::set_limit(lifecycle, context, request).await),

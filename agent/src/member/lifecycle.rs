@@ -8,9 +8,10 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::SystemTime;
 
+use json_types::restore::{RestorePlan, RestoreRequest, Restored};
 pub use json_types::status::State;
 use parking_lot::Mutex;
-use raft::{LeaveError, OperatorWaits, RecoverError, Recovered};
+use raft::{LeaveError, OperatorWaits, RecoverError, Recovered, Surroundings};
 use tokio::sync::{Notify, mpsc, oneshot, watch};
 
 use crate::member::handle::Member;
@@ -65,7 +66,86 @@ pub enum RecoveryRequestError {
     Dropped,
 }
 
-/// The process state, the running member if any, and the channels for leave and recovery requests.
+/// A request for a restore or its plan, whose caller waits for the outcome.
+#[derive(Debug)]
+pub struct RestoreOrder {
+    /// What the operator has asked for.
+    pub request: RestoreRequest,
+    outcome: oneshot::Sender<Result<RestoreOutcome, RestoreError>>,
+}
+
+impl RestoreOrder {
+    /// Sends the outcome. The caller may have hung up.
+    pub fn answer(self, outcome: Result<RestoreOutcome, RestoreError>) {
+        let _ = self.outcome.send(outcome);
+    }
+
+    /// Whether the caller has hung up.
+    pub fn is_abandoned(&self) -> bool {
+        self.outcome.is_closed()
+    }
+}
+
+/// The response to a [`RestoreOrder`].
+#[derive(Debug, serde::Serialize)]
+#[serde(untagged)]
+pub enum RestoreOutcome {
+    /// The request had no confirmation.
+    Planned(RestorePlan),
+    /// The new data directory is durable.
+    Restored(Restored),
+}
+
+/// Why a [`RestoreOrder`] was not carried out.
+#[derive(Debug, thiserror::Error)]
+pub enum RestoreError {
+    /// The file cannot be read or restored.
+    #[error("{0}; nothing was changed")]
+    Source(String),
+    /// This is not the member to restore on.
+    #[error(transparent)]
+    Refused(#[from] raft::RestoreRefused),
+    /// The token is not valid now.
+    #[error(
+        "the confirmation has expired, or is for another cluster or snapshot; nothing was changed. Run quorate admin \
+         restore without --confirm and review the new plan"
+    )]
+    PlanChanged,
+    /// The members were stopped, and the restore failed.
+    #[error("cannot restore: {0}; the members restart with their old data")]
+    Failed(RecoverError),
+    /// The request was dropped without a response.
+    #[error("another restore was requested or the process is exiting; see quorate admin status")]
+    Dropped,
+}
+
+/// Holds at most one request, until the process's own loop takes it. A newer request replaces it.
+struct Mailbox<T> {
+    request: Mutex<Option<T>>,
+    arrived: Notify,
+}
+
+impl<T> Mailbox<T> {
+    fn new() -> Self {
+        Self { request: Mutex::new(None), arrived: Notify::new() }
+    }
+
+    fn put(&self, request: T) {
+        *self.request.lock() = Some(request);
+        self.arrived.notify_one();
+    }
+
+    async fn take(&self) -> T {
+        loop {
+            if let Some(request) = self.request.lock().take() {
+                return request;
+            }
+            self.arrived.notified().await;
+        }
+    }
+}
+
+/// The process state, the running member if any, and the channels for requests to leave, recover and restore.
 pub struct Lifecycle {
     name: String,
     began: SystemTime,
@@ -75,9 +155,9 @@ pub struct Lifecycle {
     /// Rarely written, and never locked across an await.
     member: Mutex<Option<Arc<Member>>>,
     leave_requests: mpsc::Sender<LeaveRequest>,
-    /// Holds at most one request, until the process's own loop takes it.
-    recovery: Mutex<Option<RecoveryRequest>>,
-    recovery_requested: Notify,
+    recoveries: Mailbox<RecoveryRequest>,
+    restores: Mailbox<RestoreOrder>,
+    surroundings: Surroundings,
     certificates: OnceLock<Arc<Certificates>>,
     data_dir: OnceLock<PathBuf>,
     waits: OperatorWaits,
@@ -96,8 +176,9 @@ impl Lifecycle {
             has_served: AtomicBool::new(false),
             member: Mutex::new(None),
             leave_requests,
-            recovery: Mutex::new(None),
-            recovery_requested: Notify::new(),
+            recoveries: Mailbox::new(),
+            restores: Mailbox::new(),
+            surroundings: Surroundings::default(),
             certificates: OnceLock::new(),
             data_dir: OnceLock::new(),
             waits: OperatorWaits::default(),
@@ -114,6 +195,11 @@ impl Lifecycle {
     /// The conditions that need an operator; the member shares them.
     pub fn waits(&self) -> &OperatorWaits {
         &self.waits
+    }
+
+    /// What the member has found while it waits to start.
+    pub fn surroundings(&self) -> &Surroundings {
+        &self.surroundings
     }
 
     /// Set while a rolling update waits for this pod to be ready, and the pods that it has yet to replace are all down.
@@ -215,19 +301,28 @@ impl Lifecycle {
     /// If the recovery fails, another request replaces this request, or the process exits first.
     pub async fn recover(&self, bump_revision: i64) -> Result<Recovered, RecoveryRequestError> {
         let (outcome, answer) = oneshot::channel();
-        *self.recovery.lock() = Some(RecoveryRequest { bump_revision, outcome });
-        self.recovery_requested.notify_one();
+        self.recoveries.put(RecoveryRequest { bump_revision, outcome });
         answer.await.map_err(|_| RecoveryRequestError::Dropped)?
     }
 
     /// Waits for the next call of [`Self::recover`].
     pub async fn recovery_request(&self) -> RecoveryRequest {
-        loop {
-            if let Some(request) = self.recovery.lock().take() {
-                return request;
-            }
-            self.recovery_requested.notified().await;
-        }
+        self.recoveries.take().await
+    }
+
+    /// Asks the process for the plan of a restore, or to carry it out.
+    ///
+    /// # Errors
+    /// If the restore is refused or fails, another request replaces this request, or the process exits first.
+    pub async fn restore(&self, request: RestoreRequest) -> Result<RestoreOutcome, RestoreError> {
+        let (outcome, answer) = oneshot::channel();
+        self.restores.put(RestoreOrder { request, outcome });
+        answer.await.map_err(|_| RestoreError::Dropped)?
+    }
+
+    /// Waits for the next call of [`Self::restore`].
+    pub async fn restore_order(&self) -> RestoreOrder {
+        self.restores.take().await
     }
 }
 

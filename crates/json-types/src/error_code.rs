@@ -32,7 +32,7 @@ pub const CORRUPT: &str = "corrupt";
 pub const MOVE_REFUSED: &str = "move-refused";
 /// There is no conflict between two clusters here, or the named cluster is not part of it.
 pub const NO_CONFLICT: &str = "no-conflict";
-/// The confirmation token does not match the current survivors.
+/// The confirmation token has expired, or does not match the current plan.
 pub const PLAN_CHANGED: &str = "plan-changed";
 /// The request needs a quorum, and there is none.
 pub const NO_QUORUM: &str = "no-quorum";

@@ -151,6 +151,7 @@ pub const PAGES: &[(&str, &str, Rule, Scope)] = &[
     ("POST", "/v1/choose", AdminSocket, Scope::Clients),
     ("GET", "/v1/lost-keys", AdminSocket, Scope::Clients),
     ("GET POST", "/v1/recovery", AdminSocket, Scope::Clients),
+    ("POST", "/v1/restore", AdminSocket, Scope::Clients),
     ("POST", "/v1/usage", AdminSocket, Scope::Clients),
     ("GET POST", "/v1/limits", AdminSocket, Scope::Clients),
     ("POST", "/v1/limits/remove", AdminSocket, Scope::Clients),

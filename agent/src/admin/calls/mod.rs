@@ -12,6 +12,7 @@ mod operator_lock;
 mod recovery;
 mod remove;
 mod reset_password;
+mod restore;
 mod snapshot;
 mod usage;
 
@@ -32,6 +33,7 @@ pub use operator_lock::{release_lock, take_lock};
 pub use recovery::{plan_recovery, recover};
 pub use remove::remove;
 pub use reset_password::reset_password;
+pub use restore::restore;
 pub use snapshot::snapshot;
 pub use usage::usage;
 

@@ -64,11 +64,7 @@ pub async fn recover(
     request: Request<Incoming>,
 ) -> Result<Recovered, AdminError> {
     let RecoverRequest { confirm, bump_revision } = request::json(request).await?;
-    let bump_revision = bump_revision.unwrap_or(REVISIONS_SKIPPED);
-    if !(0..=BUMP_REVISION_MAX).contains(&bump_revision) {
-        let error = format!("bump_revision must be between 0 and {BUMP_REVISION_MAX}");
-        return Err(AdminError::bad_request(error));
-    }
+    let bump_revision = checked_bump(bump_revision)?;
     let plan = member(lifecycle)?.node.recovery_plan().await;
     if plan.verdict() != RecoveryVerdict::RecoverHere {
         let (verdict, advice) = explain(&plan);
@@ -88,6 +84,16 @@ pub async fn recover(
         revision: recovered.revision.cast_unsigned(),
         archive: recovered.kept.display().to_string(),
     })
+}
+
+/// The requested number of revisions to skip, or the default.
+pub(super) fn checked_bump(requested: Option<i64>) -> Result<i64, AdminError> {
+    let bump_revision = requested.unwrap_or(REVISIONS_SKIPPED);
+    if !(0..=BUMP_REVISION_MAX).contains(&bump_revision) {
+        let error = format!("bump_revision must be between 0 and {BUMP_REVISION_MAX}");
+        return Err(AdminError::bad_request(error));
+    }
+    Ok(bump_revision)
 }
 
 /// The verdict as a code for programs and as a line for the operator.

@@ -14,6 +14,8 @@ mod publish;
 mod readiness;
 mod recovering;
 mod restart;
+mod restore_plan;
+mod restoring;
 mod root_password;
 mod seeds;
 mod serving;
@@ -182,6 +184,7 @@ async fn serve_and_leave(
         lifecycle.clone(),
         supervisor.clone(),
     ));
+    let mut restores = Box::pin(restoring::next_confirmed(&config, lifecycle));
     let started = tokio::select! {
         signal = signals.next() => {
             tracing::info!(signal, "stopped during startup");
@@ -189,6 +192,10 @@ async fn serve_and_leave(
             return Ok(());
         }
         started = starting.outcome() => started,
+        confirmed = &mut restores => {
+            let running = starting.cancel().await;
+            return restoring::restore(running, confirmed, &config, lifecycle, signals).await;
+        }
     };
     let running = match started {
         Ok(Started::Serving(running)) => running,
@@ -200,9 +207,11 @@ async fn serve_and_leave(
             tracing::warn!("{error:#}");
             return Ok(());
         }
-        Err(error) => return refuse(error, &config, lifecycle, signals).await,
+        Err(error) => return refuse(error, &config, lifecycle, restores, signals).await,
     };
-    match serving::serve(&running, lifecycle, &mut leave_requests, &mut signals).await {
+    match serving::serve(&running, lifecycle, &mut leave_requests, &mut restores, &mut signals)
+        .await
+    {
         ServeOutcome::Fatal(reason) => end_with(&reason, &config),
         ServeOutcome::Signal(signal) => {
             tracing::info!(signal, "stopping");
@@ -228,6 +237,9 @@ async fn serve_and_leave(
         ServeOutcome::Recover(request) => {
             recovering::recover(running, request, &config, lifecycle, signals).await
         }
+        ServeOutcome::Restore(confirmed) => {
+            restoring::restore(Some(running), *confirmed, &config, lifecycle, signals).await
+        }
         ServeOutcome::Left(order) => {
             running.stop().await;
             lifecycle.enter(State::Left, "");
@@ -239,11 +251,12 @@ async fn serve_and_leave(
     }
 }
 
-/// Handles a failed start: restarts, exits, or waits for a signal.
+/// Handles a failed start: restarts, exits, or waits for a signal or a restore.
 async fn refuse(
     error: anyhow::Error,
     config: &Config,
     lifecycle: &Arc<Lifecycle>,
+    restores: impl Future<Output = restoring::Confirmed>,
     mut signals: Signals,
 ) -> anyhow::Result<()> {
     if config.join.is_some()
@@ -268,9 +281,13 @@ async fn refuse(
     tracing::error!("{error:#}");
     let advice = error.downcast_ref().map_or(Advice::Investigate, StartError::advice);
     lifecycle.waits().advise("refused", advice, format!("{error:#}"));
-    let _probes = Probes::reopen(config, lifecycle).await;
+    let probes = Probes::reopen(config, lifecycle).await;
     tokio::select! {
         _ = signals.next() => Err(error),
+        confirmed = restores => {
+            drop(probes);
+            restoring::restore(None, confirmed, config, lifecycle, signals).await
+        }
         () = wait_for_disks(&config.data_dir), if lacks_disk => Err(Restart::after_mount().into()),
     }
 }

@@ -67,10 +67,10 @@ impl Restart {
         }
     }
 
-    /// After a recovery through the admin socket, whether it succeeded or not.
+    /// After a recovery or restore through the admin socket, whether it succeeded or not.
     pub fn after_recovery() -> Self {
         Self {
-            reason: "the member was stopped for a recovery".to_owned(),
+            reason: "the member was stopped for a recovery or a restore".to_owned(),
             kind: RestartKind::Requested,
         }
     }

@@ -3,6 +3,7 @@
 use raft::StopReason;
 use tokio::sync::mpsc;
 
+use super::restoring::Confirmed;
 use super::start::Running;
 use crate::member::lifecycle::{LeaveRequest, Lifecycle, RecoveryRequest, State};
 use crate::process::signals::Signals;
@@ -17,6 +18,8 @@ pub enum ServeOutcome {
     Left(LeaveRequest),
     /// An operator has confirmed a recovery from quorum loss.
     Recover(RecoveryRequest),
+    /// An operator has confirmed a restore.
+    Restore(Box<Confirmed>),
 }
 
 /// Waits until the member has to stop. Keeps serving after a failed leave request.
@@ -24,6 +27,7 @@ pub async fn serve(
     running: &Running,
     lifecycle: &Lifecycle,
     leave_requests: &mut mpsc::Receiver<LeaveRequest>,
+    mut restores: impl Future<Output = Confirmed> + Unpin,
     signals: &mut Signals,
 ) -> ServeOutcome {
     let mut fatal = std::pin::pin!(running.fatal());
@@ -32,6 +36,7 @@ pub async fn serve(
             signal = signals.next() => return ServeOutcome::Signal(signal),
             reason = &mut fatal => return ServeOutcome::Fatal(reason),
             request = lifecycle.recovery_request() => return ServeOutcome::Recover(request),
+            confirmed = &mut restores => return ServeOutcome::Restore(Box::new(confirmed)),
             Some(order) = leave_requests.recv() => order,
         };
         lifecycle.enter(State::Leaving, "");

@@ -136,6 +136,7 @@ pub fn raft(
             join_guard: Some(Arc::new(PasswordGuard::new(config))),
             is_paused: config.boot.is_paused,
             waits: raft::OperatorWaits::default(),
+            surroundings: raft::Surroundings::default(),
         },
         store: store::Options {
             value_bytes_max: host::limit(

@@ -8,7 +8,7 @@ use anyhow::Context;
 use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
 
-use super::start::Started;
+use super::start::{Running, Started};
 use crate::process::systemd;
 
 /// How long to wait for a cancelled startup to stop.
@@ -41,6 +41,15 @@ impl Starting {
     pub async fn outcome(&mut self) -> anyhow::Result<Started> {
         let ended = systemd::while_starting(&mut self.thread).await;
         ended.context("the startup thread exited unexpectedly")?.context("startup was cancelled")?
+    }
+
+    /// Cancels the startup, and waits until it no longer uses the data directory. Returns the member if it has just started.
+    pub async fn cancel(self) -> Option<Running> {
+        drop(self.go_on);
+        match self.thread.await {
+            Ok(Some(Ok(Started::Serving(running)))) => Some(running),
+            _ => None,
+        }
     }
 
     /// Cancels the startup. The data on disk stays consistent.

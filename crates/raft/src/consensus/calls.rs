@@ -14,7 +14,9 @@ use crate::consensus::Shared;
 use crate::consensus::leadership::Leadership;
 use crate::model::codec::Wire;
 use crate::model::participation::Action;
-use crate::peer::{CAN_LEAD, CHECK_DISKS, Kind, LinkError, PING, SAVED_VOTE, TRUSTS_FOR};
+use crate::peer::{
+    CAN_LEAD, CHECK_DISKS, Kind, LinkError, PING, SAVED_VOTE, STOP_FOR_RESTORE, TRUSTS_FOR,
+};
 
 /// Pause before retrying on the next leader. Same as etcd's pause for lease renewals.
 const RETRY_PAUSE: Duration = Duration::from_millis(50);
@@ -88,6 +90,7 @@ impl Shared {
             CAN_LEAD => return Ok(self.can_lead().to_bytes()),
             CHECK_DISKS => return Ok(self.check_before_removal().await.to_bytes()),
             SAVED_VOTE => return self.saved_vote(),
+            STOP_FOR_RESTORE => return self.stop_for_restore(from, payload),
             TRUSTS_FOR => return Ok(self.trusts_for_ms().to_bytes()),
             _ => {}
         }

@@ -22,6 +22,7 @@ pub(crate) mod propagation;
 mod proposals;
 pub(crate) mod read_index;
 mod read_quorum;
+pub(crate) mod restore_stop;
 pub(crate) mod retention;
 mod revocations;
 pub(crate) mod sampler;

@@ -8,6 +8,7 @@ use crate::consensus::Shared;
 use crate::model::marker::ProcessIdentity;
 use crate::model::operation::RemovalReason;
 use crate::model::owner::Owner;
+use crate::model::participation::Restriction;
 use crate::peer::{DiskState, Presence, Running};
 
 impl Shared {
@@ -43,10 +44,13 @@ impl Shared {
             names: names.collect(),
             voters_needed: self.voters_needed(),
         });
+        let is_superseded =
+            self.local.machine.participation.restrictions().contains(&Restriction::Superseded);
         Presence {
             agent: ProcessIdentity { name, peer_urls: listed.peer_urls },
             token: owner.token,
-            holding,
+            // As the member will report once it has stopped.
+            holding: if is_superseded { DiskState::Corrupt } else { holding },
             restores: None,
             lacks_log_disk: false,
         }

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use tokio::sync::watch;
 
 use crate::model::join_guard::JoinGuard;
+use crate::model::surroundings::Surroundings;
 use crate::model::timers::Timers;
 use crate::model::waits::OperatorWaits;
 
@@ -63,6 +64,8 @@ pub struct ControllerConfig {
     pub is_paused: bool,
     /// Where every part of the member reports a condition that needs an operator.
     pub waits: OperatorWaits,
+    /// Where joining records what it finds.
+    pub surroundings: Surroundings,
 }
 
 impl Default for ControllerConfig {
@@ -75,6 +78,7 @@ impl Default for ControllerConfig {
             join_guard: None,
             is_paused: false,
             waits: OperatorWaits::default(),
+            surroundings: Surroundings::default(),
         }
     }
 }

@@ -20,6 +20,7 @@ pub(crate) mod owner;
 pub(crate) mod participation;
 pub(crate) mod runtime;
 pub(crate) mod stop_reason;
+pub(crate) mod surroundings;
 pub(crate) mod timers;
 pub(crate) mod types;
 pub(crate) mod url;

@@ -62,6 +62,9 @@ pub(crate) const SAVED_VOTE: u8 = 210;
 /// Asks a member to check its disks. The response is its condition.
 pub(crate) const CHECK_DISKS: u8 = 211;
 
+/// Tells a member to stop, because an operator restores the cluster on the sender.
+pub(crate) const STOP_FOR_RESTORE: u8 = 212;
+
 /// The start of a handshake, which identifies both ends.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Hello {

@@ -50,7 +50,8 @@ pub(crate) use install::InstallLock;
 pub(crate) use link::{LeaderConnection, Link};
 pub use listener::{PeerListener, ReverseLookup};
 pub(crate) use message::{
-    CAN_LEAD, CHECK_DISKS, Method, OtherCluster, PING, REACHES, REPORT, SAVED_VOTE, TRUSTS_FOR,
+    CAN_LEAD, CHECK_DISKS, Method, OtherCluster, PING, REACHES, REPORT, SAVED_VOTE,
+    STOP_FOR_RESTORE, TRUSTS_FOR,
 };
 pub(crate) use network::NetworkFactory;
 pub(crate) use notes::keep_notes;

@@ -11,8 +11,8 @@ use linux::files::is_system_entry;
 
 use super::error::DataDirError;
 use super::names::{
-    BACKUP_SCRATCH, DATABASE, IDENTITY, LOCK, LOG, MEMBER, PINS, RECOVERING, UNFINISHED,
-    is_archive, is_etcd_archive, is_harmless, is_replaced,
+    BACKUP_SCRATCH, DATABASE, IDENTITY, LOCK, LOG, MEMBER, PINS, RECOVERING, RESTORE_SCRATCH,
+    UNFINISHED, is_archive, is_etcd_archive, is_harmless, is_replaced,
 };
 use super::state::{BootRecord, IncarnationPurpose, Relation};
 use super::{disk, layout, log_location, marker, mounts, sealed};
@@ -49,7 +49,7 @@ pub(super) fn check(path: &Path) -> Result<(), DataDirError> {
     }
     let has_files = |part: &str| {
         layout::movable(&member.join(part))
-            .map(|names| names.iter().any(|name| name != BACKUP_SCRATCH))
+            .map(|names| names.iter().any(|name| name != BACKUP_SCRATCH && name != RESTORE_SCRATCH))
     };
     if has_files(LOG)? || has_files(DATABASE)? {
         return foreign(

@@ -18,6 +18,9 @@ pub(super) const JOURNAL: &str = "switch";
 /// Where a backup is unpacked. Because of its suffix, the data directory still counts as empty.
 pub(super) const BACKUP_SCRATCH: &str = "backup.new";
 
+/// Where a running or waiting member verifies a snapshot for an operator. It counts as empty too.
+pub(super) const RESTORE_SCRATCH: &str = "restore.new";
+
 /// The certificates of auto-TLS, which an interrupted first start may leave.
 const FIXTURES: &str = "fixtures";
 

@@ -8,6 +8,7 @@ mod lineage;
 mod lost_disks;
 mod quorum_loss;
 mod refusals;
+mod restore_in_place;
 
 use quorate_tests::{cases, extended};
 
@@ -90,6 +91,12 @@ fn register_losses(list: &mut List) {
         "With a witness; without one, every initial member must start under its listed name.",
     );
     cases!(list.run(53), bootstrap::quorum_bootstraps_only_with_a_witness);
+    cases!(list.run(65), restore_in_place::a_waiting_member_restores_after_the_loss_of_all_disks);
+    cases!(
+        list.run(66),
+        restore_in_place::members_under_load_stop_for_a_restore_and_rejoin,
+        restore_in_place::members_resume_if_the_restoring_one_is_killed
+    );
 }
 
 fn set_env(pods: &[Pod], name: &str, value: &str) {

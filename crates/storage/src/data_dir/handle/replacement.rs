@@ -26,7 +26,7 @@ use crate::data_dir::identity::{Identity, MembershipStatus};
 use crate::data_dir::incarnation::Incarnation;
 use crate::data_dir::names::{
     BACKUP_SCRATCH, DATABASE, LOCK, LOG, MEMBER, PARTS, RECOVERING, REPLACED_PREFIX,
-    replaced_time_s,
+    RESTORE_SCRATCH, replaced_time_s,
 };
 use crate::data_dir::state::{BootRecord, KnownCluster, MemberFiles, Relation};
 use crate::data_dir::switch::{self, MemberLock, Switch};
@@ -107,11 +107,35 @@ impl DataDir {
         layout::remove_tree(&path).map(|()| path)
     }
 
-    /// The scratch directory, on the disk of the database.
     fn scratch(&self) -> PathBuf {
-        let database = self.database_directory();
-        let parent = if layout::is_fixed(&database) { database } else { self.path.join(MEMBER) };
-        parent.join(BACKUP_SCRATCH)
+        scratch(&self.path, BACKUP_SCRATCH)
+    }
+
+    /// A free path in the data directory `path`, to which a snapshot is restored while the member runs or waits. Needs
+    /// no lock, because the member itself never uses that path.
+    ///
+    /// # Errors
+    /// When the directory has no `member`, or what an earlier restore has left cannot be removed.
+    pub fn clear_restore_scratch(path: &Path) -> Result<PathBuf, DataDirError> {
+        let member = path.join(MEMBER);
+        fs::metadata(&member).map_err(|error| DataDirError::io("reading", &member, &error))?;
+        let scratch = scratch(path, RESTORE_SCRATCH);
+        layout::remove_tree(&scratch).map(|()| scratch)
+    }
+
+    /// Where the database is after a restore to [`Self::clear_restore_scratch`].
+    pub fn restore_scratch_database_directory(path: &Path) -> PathBuf {
+        scratch(path, RESTORE_SCRATCH).join(MEMBER).join(DATABASE)
+    }
+
+    /// Moves what was restored to [`Self::clear_restore_scratch`] to where [`Self::begin_first_member`] finds it.
+    ///
+    /// # Errors
+    /// When it is missing, or cannot be renamed.
+    pub fn adopt_restore_scratch(&self) -> Result<(), DataDirError> {
+        let restored = scratch(&self.path, RESTORE_SCRATCH);
+        fs::rename(&restored, self.clear_scratch()?)
+            .map_err(|error| DataDirError::io("renaming", &restored, &error))
     }
 
     /// Where the database is after a restore to [`Self::clear_scratch`].
@@ -119,25 +143,29 @@ impl DataDir {
         self.scratch().join(MEMBER).join(DATABASE)
     }
 
-    /// Starts the first member of a cluster in this directory, which has none. The member gets the database that was
-    /// restored to [`Self::clear_scratch`], if any, and no log. `dedicated` is the directory for a log on its own disk.
+    /// Starts the first member of a cluster in this directory. The member gets the database that was restored to
+    /// [`Self::clear_scratch`], if any, and no log. `dedicated` is the directory for a log on its own disk, unless a
+    /// present member has one.
     ///
     /// # Errors
-    /// When this directory belongs to a member, or cannot be written.
+    /// When this directory cannot be written.
     pub fn begin_first_member(
         &self,
         cluster_id: u64,
         member_id: MemberId,
         dedicated: Option<&Path>,
     ) -> Result<Replacement, DataDirError> {
-        if self.identity().is_some() {
-            return Err(DataDirError::HasIdentity { path: self.path.clone() });
-        }
-        let log_root = log_location::unless_default(&self.path, dedicated);
+        let present_root = match self.identity() {
+            Some(_) => log_location::root(&self.log_directory())?,
+            None => None,
+        };
+        let log_root =
+            present_root.as_deref().or(log_location::unless_default(&self.path, dedicated));
         let made = self.stage(cluster_id, member_id, log_root)?;
         let restored = self.scratch_database_directory();
         if disk::is_there(&restored)? {
             switch::move_contents(&restored, &made.database_directory())?;
+            layout::remove_tree(&self.scratch())?;
         }
         Ok(made)
     }
@@ -168,8 +196,8 @@ impl DataDir {
         Ok(Replacement { path, identity, lock })
     }
 
-    /// Puts the result of [`Self::begin_first_member`] in place, and releases the directory. The log and the database
-    /// must be closed.
+    /// Puts the result of [`Self::begin_first_member`] in place, if there is no member, and releases the directory. The
+    /// log and the database must be closed.
     ///
     /// # Errors
     /// When something cannot be written or renamed; see [`Self::finish_replacement`].
@@ -245,6 +273,12 @@ impl DataDir {
             .run(path, MemberLock::NotHeld)?;
         Ok(true)
     }
+}
+
+/// The scratch directory `name` of the data directory `path`, on the disk of the database.
+fn scratch(path: &Path, name: &str) -> PathBuf {
+    let database = path.join(MEMBER).join(DATABASE);
+    if layout::is_fixed(&database) { database.join(name) } else { path.join(MEMBER).join(name) }
 }
 
 fn identity(cluster_id: u64, member_id: MemberId, incarnation: Incarnation) -> Identity {
