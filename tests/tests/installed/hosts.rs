@@ -132,7 +132,13 @@ async fn hosts_recover_from_quorum_loss_and_from_the_loss_of_all_data() {
         "10.0.0.1",
     );
     assert_eq!(voters(&lab), members);
-    assert!(lab.kill_at("quoratectl cluster restore --snapshot s.db --yes", "Restoring on", 0));
+    lab.refuses(
+        "python3 -c 'data = bytearray(open(\"s.db\", \"rb\").read()); data[data.index(b\"app/last\")] ^= 1; \
+         open(\"flipped.db\", \"wb\").write(data)'; quoratectl cluster restore --snapshot flipped.db --yes",
+        "10.0.0.1",
+    );
+    assert_eq!(voters(&lab), members);
+    assert!(lab.kill_at("quoratectl cluster restore --snapshot s.db --yes", "The data is on", 0));
     lab.run("quoratectl cluster up");
     lab.run("no_write_is_lost");
 }

@@ -68,7 +68,7 @@ pub struct State {
 pub struct PendingRestore {
     /// The host that has the snapshot.
     pub source: Host,
-    /// All old data is archived, so any data on a host belongs to the restored cluster.
+    /// That host has the data of the new cluster.
     pub is_cleared: bool,
 }
 

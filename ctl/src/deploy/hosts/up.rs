@@ -27,7 +27,7 @@ pub enum Restart {
 pub async fn dry_run(deployment: &mut Deployment, survey: &Survey) -> Result<(), Failure> {
     if deployment.state.restore.is_some() || !deployment.state.stopped_etcd.is_empty() {
         say(
-            "Plan:\n  finish the interrupted restore, or cancel it if the old cluster can still serve",
+            "Plan:\n  finish the interrupted restore, or cancel it if it has not replaced the data yet",
         );
         return Ok(());
     }

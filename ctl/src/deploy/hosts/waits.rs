@@ -25,8 +25,6 @@ const RESTARTS_MAX: u32 = 2;
 pub enum Goal {
     Responding,
     Serving,
-    /// Serving the snapshot that it was given.
-    Restored,
 }
 
 /// Waits until the member has reached the goal.
@@ -42,12 +40,6 @@ pub async fn for_member(
     let mut member = remote.member_facts().await?;
     let restarts_max = member.service.restarts + RESTARTS_MAX;
     let why = loop {
-        if goal == Goal::Restored && member.has_refused_restore {
-            let journal = remote.journal().await;
-            return Err(
-                remote.failure(format!("the member could not restore the snapshot: {journal}"))
-            );
-        }
         let reached =
             if goal == Goal::Responding { member.status.as_ref() } else { member.serving() };
         if let Some(status) = reached {

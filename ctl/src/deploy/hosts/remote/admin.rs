@@ -1,13 +1,17 @@
 //! The member's admin socket (docs/reference/admin.md).
 
 use json_types::auth::StoreAuth;
+use json_types::error::ErrorResponse;
+use json_types::error_code;
 use json_types::recovery::{MemberLog, RecoveryPlan};
+use json_types::restore::{RestorePlan, Restored};
 pub use json_types::status::{Member as ListedMember, State as MemberState, Status};
 use serde::Serialize;
 use serde::de::{DeserializeOwned, Error as _};
 use serde_json::Value;
 
 use super::command::Command;
+use super::data::STAGED_SNAPSHOT;
 use super::{DATA, Remote};
 use crate::deploy::hosts::file::Host;
 use crate::deploy::tls::member::{Member, PEER_PORT};
@@ -56,6 +60,13 @@ pub enum Removal<'a> {
     OtherMember { id: &'a str },
 }
 
+/// A member's response to the request for the plan of a restore.
+pub enum Planned {
+    Plan(Box<RestorePlan>),
+    /// Why the member cannot restore in its present state.
+    NotNow(String),
+}
+
 pub(super) fn admin(timeout_s: u32, words: &[&str]) -> Command {
     let (socket, timeout_s) = (format!("{DATA}/admin.sock"), timeout_s.to_string());
     Command::new(&["quorate", "admin", "--socket", &socket, "--timeout-s", &timeout_s]).args(words)
@@ -101,6 +112,31 @@ impl Remote {
         let response = self.run(admin(CHANGE_TIMEOUT_S, &["recover"])).await?;
         parse_requiring(RECOVERY_PLAN_FIELDS, &response)
             .map_err(|error| self.failure(format!("cannot parse the recovery plan: {error}")))
+    }
+
+    /// Has the member verify the staged snapshot.
+    pub async fn restore_plan(&self) -> Result<Planned, Failure> {
+        let plan = admin(RECOVERY_TIMEOUT_S, &["restore", STAGED_SNAPSHOT]);
+        let [output] = self.query([plan.long_running()]).await?;
+        if output.is_success() {
+            return Ok(Planned::Plan(self.parse("the plan of the restore", &output.stdout)?));
+        }
+        let Ok(ErrorResponse { code, .. }) = serde_json::from_str(&output.stdout) else {
+            let cause = output.cause();
+            return Err(
+                self.failure(format!("{cause}; a restore needs a member of release 0.7 or later"))
+            );
+        };
+        if [error_code::NO_MEMBER, error_code::FAILED_PRECONDITION].contains(&code.as_str()) {
+            return Ok(Planned::NotNow(output.cause()));
+        }
+        Err(self.failure(output.cause()))
+    }
+
+    pub async fn restore(&self, plan: &RestorePlan) -> Result<Restored, Failure> {
+        let words = ["restore", STAGED_SNAPSHOT, "--confirm", &plan.confirmation];
+        let response = self.run(admin(RECOVERY_TIMEOUT_S, &words).long_running()).await?;
+        self.parse("the result of the restore", &response)
     }
 
     pub async fn recover(&self, plan: &RecoveryPlan) -> Result<(), Failure> {

@@ -21,7 +21,7 @@ use crate::model::failure::Failure;
 pub(super) const STAGED_SNAPSHOT: &str = "/var/lib/quorate/restore.staged";
 /// The member's `--restore-file`.
 const RESTORE_FILE: &str = "/var/lib/quorate/restore.db";
-pub(super) const REFUSED_FILE: &str = "/var/lib/quorate/restore.db.refused";
+const REFUSED_FILE: &str = "/var/lib/quorate/restore.db.refused";
 
 /// Finds the entries of a directory.
 fn entries(directory: &str) -> Command {
@@ -46,6 +46,11 @@ impl Remote {
     /// Takes a snapshot of the running member, which needs no quorum.
     pub async fn download_snapshot(&self, to: &mut impl Write) -> Result<(), Failure> {
         self.run(admin(STATUS_TIMEOUT_S, &["snapshot", STAGED_SNAPSHOT]).long_running()).await?;
+        self.take_snapshot(to).await
+    }
+
+    /// Moves the staged snapshot off the host.
+    pub async fn take_snapshot(&self, to: &mut impl Write) -> Result<(), Failure> {
         let downloaded = self.download(STAGED_SNAPSHOT, to, Command::unprivileged).await;
         downloaded.and(self.discard_snapshot().await)
     }
@@ -61,25 +66,6 @@ impl Remote {
     pub async fn cancel_restore(&self) -> Result<(), Failure> {
         let remove = Command::new(&["rm", "-f", STAGED_SNAPSHOT, RESTORE_FILE, REFUSED_FILE]);
         self.run(remove).await.map(drop)
-    }
-
-    /// Archives the member's data. The member restores the staged snapshot at its next start.
-    pub async fn commit_restore(&self) -> Result<(), Failure> {
-        let exists =
-            [STAGED_SNAPSHOT, RESTORE_FILE].map(|path| Command::new(&["test", "-e", path]));
-        let [staged, committed] = self.query(exists).await?;
-        if !staged.is_success() && !committed.is_success() {
-            return Err(self.failure(
-                "the snapshot is no longer on this host; run quoratectl cluster restore again",
-            ));
-        }
-        self.archive().await?;
-        let mut commands = vec![Command::new(&["rm", "-f", REFUSED_FILE])];
-        if staged.is_success() {
-            commands.push(Command::unprivileged(&["mv", "-T", STAGED_SNAPSHOT, RESTORE_FILE]));
-        }
-        commands.push(Command::new(&["sync", DATA]));
-        self.run_all(&commands).await.map(drop)
     }
 
     /// Switches the member off, and moves its data to a new directory. A member never restores a snapshot beside its

@@ -6,7 +6,6 @@ use serde_yaml::Mapping;
 
 use super::admin::{MemberState, STATUS_TIMEOUT_S, Status, admin, parse_status};
 use super::command::{Command, Output};
-use super::data::REFUSED_FILE;
 use super::etcd::ETCD_UNIT;
 use super::files::df;
 use super::package::INSTALLED;
@@ -27,8 +26,6 @@ pub struct MemberFacts {
     /// `None` if no process responds on the admin socket.
     pub status: Option<Status>,
     pub service: Service,
-    /// The member could not restore its `--restore-file`.
-    pub has_refused_restore: bool,
 }
 
 /// Everything about a host.
@@ -86,10 +83,8 @@ pub struct Files {
 
 impl Remote {
     pub async fn member_facts(&self) -> Result<MemberFacts, Failure> {
-        let is_refused = Command::new(&["test", "-e", REFUSED_FILE]);
-        let [response, shown, refused] = self
-            .query([admin(STATUS_TIMEOUT_S, &["status"]), show(MEMBER_UNIT), is_refused])
-            .await?;
+        let [response, shown] =
+            self.query([admin(STATUS_TIMEOUT_S, &["status"]), show(MEMBER_UNIT)]).await?;
         let mut status = None;
         if response.is_success() {
             let unparsable =
@@ -97,7 +92,7 @@ impl Remote {
             status = Some(parse_status(&response.stdout).map_err(unparsable)?);
         }
         let service = self.parse_service(&shown)?;
-        Ok(MemberFacts { status, service, has_refused_restore: refused.is_success() })
+        Ok(MemberFacts { status, service })
     }
 
     /// `peers` are the addresses of the other hosts.

@@ -1,19 +1,21 @@
 //! `cluster restore`: replaces the cluster's data with a backup, a snapshot, or the data of an etcd on the hosts.
 //!
-//! The snapshot is complete and verified on one host before any member stops. That host's member restores it through
-//! `--restore-file`, and the others join, so there is one cluster whichever stores the hosts have.
+//! The snapshot is staged on one host, whose member verifies and restores it (`quorate admin restore`).
 
 mod from_etcd;
+mod member;
 mod selection;
 mod source;
 
 use futures::future::join_all;
+use json_types::restore::RestorePlan;
 
 use super::checks::{self, Etcd};
-use super::console::{failure, say};
+use super::console::{failure, say, warn};
 use super::deployment::Deployment;
 use super::plan::Departing;
-use super::remote::admin::MemberList;
+use super::remote::admin::{MemberList, MemberState};
+use super::remote::services::Activity;
 use super::remote::{DATA, SPARE_BYTES};
 use super::settings::Start;
 use super::state::PendingRestore;
@@ -23,7 +25,7 @@ use super::up::{self, Restart};
 use super::waits::{self, Goal};
 use super::{generation, preflight, revocations, store_owner};
 use crate::deploy::tls::ignored_keys;
-use crate::model::failure::Failure;
+use crate::model::failure::{Failure, printable};
 pub use source::Source;
 
 /// With this much free space beyond four databases, a staged snapshot does not make the backup service delete anything.
@@ -45,14 +47,14 @@ pub async fn run(
     checks::check_own_ca(deployment)?;
     check_not_a_drill(&survey)?;
     let mut executor = Executor::new(deployment, &survey);
-    let begun = if source.from_etcd {
+    let outcome = if source.from_etcd {
         from_etcd::begin(&mut executor).await
     } else {
-        begin(&mut executor, source).await
+        restore_snapshot(&mut executor, source).await
     };
-    if let Err(error) = begun {
+    join_all(survey.wanted().map(|report| report.remote.discard_snapshot())).await;
+    if let Err(error) = outcome {
         preflight::clean_up(&survey).await;
-        join_all(survey.wanted().map(|report| report.remote.discard_snapshot())).await;
         join_all(endangered_stores(&survey).map(|report| report.remote.resume_backups())).await;
         return Err(error);
     }
@@ -61,8 +63,8 @@ pub async fn run(
     up::run(deployment, survey, Restart::Changed).await
 }
 
-/// Continues an interrupted restore, if there is one, and returns a current survey. If the old cluster still serves, it
-/// may have new writes, so the restore is canceled.
+/// Ends an interrupted restore, if there is one, and returns a current survey. One that the member has not carried out is
+/// canceled, because the old cluster may have new writes.
 pub async fn resume(deployment: &mut Deployment, survey: Survey) -> Result<Survey, Failure> {
     from_etcd::roll_back_interrupted(deployment).await?;
     let Some(pending) = deployment.state.restore.clone() else { return Ok(survey) };
@@ -70,45 +72,77 @@ pub async fn resume(deployment: &mut Deployment, survey: Survey) -> Result<Surve
         from_etcd::discard_outdated(deployment, &survey).await?;
     }
     checks::check_hosts(deployment, &survey, Etcd::Obstacle).await?;
-    if !pending.is_cleared && survey.view().is_some() {
-        say(
-            "A restore was interrupted while the cluster still served. It is canceled; run cluster restore again if you need it.",
-        );
-        if let Some(report) = survey.of(&pending.source) {
+    let source = survey.of(&pending.source);
+    if !pending.is_cleared && !source.is_some_and(|report| has_restored(deployment, report)) {
+        say("A restore was interrupted. It is canceled; run cluster restore again if you need it.");
+        if let Some(report) = source {
             report.remote.cancel_restore().await?;
         }
         deployment.state.restore = None;
         generation::publish_state(deployment, &survey).await?;
         return Ok(survey);
     }
-    let mut risks = preflight::downgrades(deployment, &survey).await?;
-    if !pending.is_cleared {
-        risks.push(
-            "an interrupted restore continues, and archives the data of all hosts".to_owned(),
-        );
-    }
+    let risks = preflight::downgrades(deployment, &survey).await?;
     deployment.confirm(&risks).await?;
     preflight::run(deployment, &survey, &Vec::from_iter(survey.wanted())).await?;
     finish(&mut Executor::new(deployment, &survey)).await?;
     Survey::take(deployment).await
 }
 
-/// Stages the snapshot, asks, and notes the restore in the state. Stops no member.
-async fn begin(executor: &mut Executor<'_>, source: &Source) -> Result<(), Failure> {
+/// Whether the member has another cluster than the recorded one, or is starting and may have.
+fn has_restored(deployment: &Deployment, report: &Report) -> bool {
+    let Some(status) = &report.facts.member.status else { return false };
+    match &status.cluster_id {
+        Some(id) => Some(id) != deployment.state.cluster_id.as_ref(),
+        None => status.state == MemberState::Starting,
+    }
+}
+
+/// Stages the snapshot, asks, and has a member restore it.
+async fn restore_snapshot(executor: &mut Executor<'_>, source: &Source) -> Result<(), Failure> {
     let survey = executor.survey;
-    // The snapshot of a restore that has not begun is about to be replaced.
     executor.deployment.state.restore.take_if(|pending| !pending.is_cleared);
     let mut risks = prepare(executor.deployment, survey).await?;
     risks.extend(revocations::revival_risk(executor.deployment)?);
     for report in endangered_stores(survey) {
         report.remote.pause_backups().await?;
     }
-    let (report, what) = source.stage(executor.deployment, survey).await?;
+    let (holder, what) = source.stage(executor.deployment, survey).await?;
     // The old data stays on disk, so each host needs space for a second database.
-    let needed_bytes = report.remote.snapshot_bytes().await? / 4 * 5 + SPARE_BYTES;
+    let needed_bytes = holder.remote.snapshot_bytes().await? / 4 * 5 + SPARE_BYTES;
     for wanted in survey.wanted() {
         wanted.remote.check_space(DATA, needed_bytes, "the restore").await?;
     }
+    let (holder, shown) = member::plan_if_running(executor.deployment, survey, holder).await?;
+    risks.extend(describe(survey, &what, shown.as_ref()));
+    risks.extend(survey.departing(executor.deployment).iter().map(Departing::risk));
+    confirm_and_install(executor, &risks).await?;
+
+    generation::publish_file(executor.deployment, survey).await?;
+    for departing in survey.departing(executor.deployment) {
+        if let Some(host) = &departing.host {
+            executor.retire(host).await?;
+        }
+    }
+    // A member that runs is stopped by the restore, and its writes are covered by the confirmation.
+    member::start_all(executor).await?;
+    let (holder, plan) = match shown {
+        Some(plan) => (holder, plan),
+        None => member::await_plan(executor.deployment, survey, holder).await?,
+    };
+    let source = holder.host().clone();
+    say(&format!("Restoring on {source}"));
+    executor.deployment.state.restore = Some(PendingRestore { source, is_cleared: false });
+    executor.deployment.save()?;
+    warn(&holder.remote.restore(&plan).await?.warnings);
+    let source = holder.host().clone();
+    executor.deployment.state.restore = Some(PendingRestore { source, is_cleared: true });
+    executor.deployment.save()
+}
+
+/// What the operator is asked about. `what` names the source.
+fn describe(survey: &Survey, what: &str, plan: Option<&RestorePlan>) -> Vec<String> {
+    let mut risks = Vec::new();
     if survey.view().is_some() {
         risks.push(format!("the running cluster stops, and continues at {what}; all later writes are lost to clients"));
     } else {
@@ -119,11 +153,8 @@ async fn begin(executor: &mut Executor<'_>, source: &Source) -> Result<(), Failu
             risks.push(risk.to_owned());
         }
     }
-    risks.extend(survey.departing(executor.deployment).iter().map(Departing::risk));
-    confirm_and_install(executor, &risks).await?;
-    let source = report.host().clone();
-    executor.deployment.state.restore = Some(PendingRestore { source, is_cleared: false });
-    executor.deployment.save()
+    risks.extend(plan.map(|plan| printable(&plan.advice)));
+    risks
 }
 
 /// The hosts whose backup service would make up for a staged snapshot by deleting the backups to choose from.
@@ -171,7 +202,7 @@ async fn confirm_and_install(executor: &mut Executor<'_>, risks: &[String]) -> R
     Ok(())
 }
 
-/// Completes the confirmed restore of the state.
+/// Waits until all members serve the data that the source host of the state has.
 async fn finish(executor: &mut Executor<'_>) -> Result<(), Failure> {
     let (survey, wait) = (executor.survey, executor.deployment.options.wait);
     let pending = executor.deployment.state.restore.clone().expect("a restore has begun");
@@ -182,33 +213,20 @@ async fn finish(executor: &mut Executor<'_>) -> Result<(), Failure> {
         )));
     };
     generation::publish_file(executor.deployment, survey).await?;
-    if !pending.is_cleared {
-        say("Stopping all members");
-        source.remote.commit_restore().await?;
-        for departing in survey.departing(executor.deployment) {
-            if let Some(host) = &departing.host {
-                executor.retire(host).await?;
-            }
-        }
-        for report in survey.wanted().filter(|report| report.host() != source.host()) {
-            report.remote.archive().await?;
-            report.remote.cancel_restore().await?;
-        }
-        executor.deployment.state.restore = Some(PendingRestore { is_cleared: true, ..pending });
-        generation::publish_state(executor.deployment, survey).await?;
-    }
-    say(&format!("Restoring on {}; the other members join it", source.host()));
+    say(&format!("The data is on {}; the other members join it", source.host()));
     for report in survey.wanted() {
-        if report.remote.member_facts().await?.status.is_none() {
+        // A member that restarts in place does not respond for a moment.
+        let member = report.remote.member_facts().await?;
+        if member.status.is_none() && member.service.activity != Activity::Running {
             executor.start(report, Start::Join).await?;
         }
     }
-    let status = waits::for_member(&source.remote, Goal::Restored, wait).await?;
+    let status = waits::for_member(&source.remote, Goal::Serving, wait).await?;
     executor.deployment.state.restore = None;
     executor.deployment.state.note_cluster(&status);
     generation::publish_state(executor.deployment, survey).await?;
     for report in survey.wanted() {
-        waits::for_member(&report.remote, Goal::Serving, wait).await?;
+        member::await_joined(&report.remote, &status, wait).await?;
     }
     Ok(())
 }

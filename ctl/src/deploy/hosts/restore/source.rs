@@ -59,7 +59,7 @@ impl Source {
         survey: &'a Survey,
     ) -> Result<(&'a Report, String), Failure> {
         if let Some(path) = &self.snapshot {
-            let report = survey.wanted().next().expect("every host of the file has responded");
+            let report = running_first(survey)[0];
             say(&format!("{}: upload and verify the snapshot", report.host()));
             let revision = report.remote.upload_snapshot(path).await?;
             return Ok((report, format!("revision {revision} from {}", path.display())));
@@ -103,7 +103,7 @@ impl Source {
         survey: &'a Survey,
         store: &Store,
     ) -> Result<Vec<HostOffer<'a>>, Failure> {
-        let mut hosts = Vec::from_iter(survey.wanted());
+        let mut hosts = running_first(survey);
         if let Some(name) = &self.from_host {
             hosts.retain(|report| {
                 report.host().member.name == *name || report.host().member.address == *name
@@ -220,4 +220,11 @@ impl Source {
         }
         Ok((report, exported))
     }
+}
+
+/// The hosts of the file. Those that serve come first, because they can restore without another copy.
+fn running_first(survey: &Survey) -> Vec<&Report> {
+    let mut hosts = Vec::from_iter(survey.wanted());
+    hosts.sort_by_key(|report| report.facts.member.serving().is_none());
+    hosts
 }
