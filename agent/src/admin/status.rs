@@ -92,6 +92,7 @@ fn of_member(member: &Member, process: Status, survey: &Survey) -> Status {
         cluster_id: Some(format!("{:016x}", node.cluster_id())),
         recovered_from: node.parents().iter().map(|id| format!("{id:016x}")).collect(),
         lineage: Some(node.ancestry()),
+        history: Some(node.history()),
         member_id: Some(hex(node.member_id())),
         leader: raft.leader.map(hex),
         is_leader: raft.is_leader,

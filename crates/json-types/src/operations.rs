@@ -70,7 +70,10 @@ pub struct LostKeysResponse {
     pub after_revision: i64,
     /// In the order of the keys.
     pub keys: Vec<LostKey>,
-    /// False if there are too many keys for one response.
+    /// At most this many further writes are not in `keys`: to v2 keys, users, roles or limits, or compacted ones.
+    #[serde(default)]
+    pub other_writes: u64,
+    /// False if there are other writes, or too many keys for one response.
     pub is_complete: bool,
 }
 

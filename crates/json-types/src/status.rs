@@ -28,6 +28,8 @@ pub struct Status {
     pub recovered_from: Vec<String>,
     /// The cluster's identity and ancestors; `None` before the member has joined.
     pub lineage: Option<lineage::Ancestry>,
+    /// What the running member has of its cluster's history, for a comparison with another cluster.
+    pub history: Option<lineage::History>,
     /// Member ID as 16 hex digits; `None` before the member has joined.
     pub member_id: Option<String>,
     /// The raft leader, if known.
@@ -258,6 +260,9 @@ pub struct WaitStatus {
 }
 
 impl WaitStatus {
+    /// How every member on either side of a conflict between two clusters begins its message.
+    pub const CONFLICT: &str = "histories have diverged";
+
     /// Whether the member waits for an operator's choice between two clusters.
     pub fn is_conflict(&self) -> bool {
         self.kind == "diverged"

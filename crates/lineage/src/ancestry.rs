@@ -16,7 +16,7 @@ pub struct Ancestry {
     pub ancestors: Vec<Ancestor>,
 }
 
-/// A cluster that another one has replaced.
+/// A cluster that another one came from or has replaced.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Ancestor {
@@ -28,6 +28,9 @@ pub struct Ancestor {
     pub first_change: u64,
     /// How much of the ancestor's history the descendant has. `None` if it has nothing, or that is not recorded.
     pub end: Option<End>,
+    /// The data came from this ancestor through a mere copy, so the descendant has not replaced it.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_copied: bool,
 }
 
 /// Where a descendant's copy of a history ends.
@@ -55,6 +58,9 @@ pub fn change_count(revision: i64, v2_index: u64, auth_revision: u64) -> u64 {
     revision.unsigned_abs().saturating_add(v2_index).saturating_add(auth_revision)
 }
 
+/// The [`change_count`] of a cluster without any write: revision 1, and auth revision 1.
+pub(crate) const EMPTY_CHANGE: u64 = 2;
+
 /// What one cluster is to another.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Relation {
@@ -75,6 +81,10 @@ pub enum Relation {
 pub(crate) struct Name(HexId, Option<HexId>);
 
 impl Name {
+    pub(crate) fn cluster_id(self) -> HexId {
+        self.0
+    }
+
     /// Without an identity, the cluster ID alone decides.
     pub(crate) fn matches(self, other: Self) -> bool {
         self.0 == other.0 && self.1.zip(other.1).is_none_or(|(own, other)| own == other)

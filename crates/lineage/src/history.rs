@@ -1,13 +1,16 @@
 //! What happens when a member meets a cluster that has replaced its own.
 //!
-//! No acknowledged write is given up without an operator's decision. If only one side has writes that the other lacks,
-//! that side goes on. If both have, the older one stops serving and keeps its data.
+//! No cluster gives way by itself, and no acknowledged write is given up without an operator's decision. A member with
+//! writes that the newer cluster lacks stops serving and keeps its data.
 
 use serde::{Deserialize, Serialize};
 
-use crate::ancestry::Name;
-use crate::record::Discard;
-use crate::{Ancestry, Concession, End, Mark, Relation};
+use crate::ancestry::{EMPTY_CHANGE, Name};
+use crate::record::{Discard, Fork};
+use crate::{Ancestry, Concession, End, HexId, Mark, Relation};
+
+/// More writes than a leader appends without a quorum.
+const UNACKNOWLEDGED_WRITES_MAX: u64 = 1_000_000;
 
 /// What one member knows of its cluster's history.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -15,16 +18,19 @@ use crate::{Ancestry, Concession, End, Mark, Relation};
 pub struct History {
     /// The member's cluster.
     pub ancestry: Ancestry,
-    /// See [`crate::Record::is_replacement`]. Any other cluster counts only at the address of a member.
+    /// See [`crate::Record::is_replacement`].
     pub is_replacement: bool,
+    /// See [`crate::Record::began_s`].
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub began_s: Option<u64>,
     pub(crate) first_change: u64,
     /// The last client write that the member has, or a later point.
     pub last_write: Mark,
     pub(crate) discards: Vec<Discard>,
-    /// Set once the cluster has given way to an older one.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) forks: Vec<Fork>,
+    /// Set once an operator has chosen an older cluster over this one.
     pub concession: Option<Concession>,
-    /// While it has no writes, the cluster gives way if the receiver's cluster asks it to.
-    pub may_concede: bool,
 }
 
 /// The writes that one history has and another lacks.
@@ -41,8 +47,6 @@ pub struct Unshared {
 pub enum Outcome {
     /// It archives its data and joins the newer cluster.
     Join,
-    /// It goes on. The newer cluster gives way once the older one has a quorum.
-    Continue,
     /// It stops serving, and keeps its data in place until an operator chooses a side.
     Hold,
 }
@@ -61,53 +65,66 @@ pub struct Meeting {
 impl History {
     /// `None` unless `other` has replaced this member's cluster.
     pub fn meet(&self, other: &Self) -> Option<Meeting> {
-        let is_newer = match self.ancestry.relation_to(&other.ancestry) {
-            Relation::Ancestor => true,
-            // Every recovery and restore begins above the revisions that it knows of.
+        let is_replaced = match self.ancestry.relation_to(&other.ancestry) {
+            Relation::Ancestor => other.has_replaced(self.ancestry.name()),
             Relation::Diverged => {
+                let mut ancestors = self.ancestry.ancestors.iter();
                 self.is_replacement
-                    && other.is_replacement
-                    && other.first_change > self.first_change
+                    && ancestors.any(|ancestor| other.has_replaced(ancestor.name()))
+                    && other.rank() > self.rank()
             }
             Relation::Same | Relation::Descendant | Relation::Unrelated => false,
         };
-        (is_newer && other.is_in_use()).then(|| self.weigh(other))
+        is_replaced.then(|| self.weigh(other))
     }
 
     /// Whether this cluster has replaced `cluster_id`, for a member of which only that ID is known.
     pub fn replaces(&self, cluster_id: u64) -> bool {
-        let is_ancestor =
-            Ancestry::of_ids(cluster_id, &[]).relation_to(&self.ancestry) == Relation::Ancestor;
-        is_ancestor && self.is_replacement && !self.gives_way_to(cluster_id)
+        self.ancestry.cluster_id.0 != cluster_id
+            && self.has_replaced(Ancestry::of_ids(cluster_id, &[]).name())
     }
 
-    /// False for what may be a mere copy: a directory from `snapshot restore` to which no client has written.
-    fn is_in_use(&self) -> bool {
-        self.is_replacement || self.last_write.change > self.first_change
+    fn has_replaced(&self, name: Name) -> bool {
+        self.is_replacement
+            && self.ancestry.ancestor(name).is_some_and(|ancestor| !ancestor.is_copied)
     }
 
-    /// As [`Self::meet`], if `successor` is known to have replaced this member's cluster.
+    /// Orders two replacements of one cluster. Each begins above the revisions that it knows of, so two recoveries of
+    /// equal logs can begin alike.
+    fn rank(&self) -> (u64, u64) {
+        (self.first_change, self.ancestry.cluster_id.0)
+    }
+
+    /// Whether a client has written to this cluster since it began.
+    pub fn has_own_writes(&self) -> bool {
+        self.writes_between(self.ancestry.name(), self.first_change, self.last_write.change) > 0
+    }
+
+    /// Whether `--force-new-cluster` has cut members off, which may then have other writes under the same cluster ID.
+    pub fn was_forced(&self) -> bool {
+        !self.forks.is_empty()
+    }
+
+    /// As [`Self::meet`], if `successor` is known to go on without this member.
     pub fn weigh(&self, successor: &Self) -> Meeting {
         let (own, other_writes) =
             (self.unshared_with(successor), successor.unshared_with(self).writes);
-        let is_chosen = |it: &Concession| it.recovering_member.is_some();
-        let concession =
-            successor.concession.as_ref().filter(|it| it.cluster_id == self.ancestry.cluster_id);
-        let outcome = match concession {
-            Some(concession) if is_chosen(concession) => Outcome::Hold,
-            Some(_) => Outcome::Continue,
-            None if self.concession.as_ref().is_some_and(is_chosen) => Outcome::Join,
-            None if own.writes <= successor.discarded_writes_of(self) => Outcome::Join,
-            None if other_writes == 0 && successor.may_concede => Outcome::Continue,
-            None => Outcome::Hold,
+        let outcome = if successor.chosen_cluster() == Some(self.ancestry.cluster_id) {
+            Outcome::Hold
+        } else if self.chosen_cluster().is_some()
+            || own.writes <= successor.discarded_writes_of(self)
+        {
+            Outcome::Join
+        } else {
+            Outcome::Hold
         };
         Meeting { outcome, own, other_writes }
     }
 
-    /// Whether this cluster has left its place to `cluster_id`, which goes on under that ID.
-    fn gives_way_to(&self, cluster_id: u64) -> bool {
-        let concession = self.concession.as_ref();
-        concession.is_some_and(|it| it.cluster_id.0 == cluster_id && it.recovering_member.is_none())
+    /// The older cluster that an operator has chosen over this one.
+    fn chosen_cluster(&self) -> Option<HexId> {
+        let concession = self.concession.as_ref()?;
+        concession.is_chosen().then_some(concession.cluster_id)
     }
 
     /// The writes of this history that `other` lacks, summed over this cluster and its ancestors.
@@ -117,9 +134,9 @@ impl History {
         let own = (self.ancestry.name(), self.first_change, self.last_write);
         let mut unshared = Unshared::default();
         for (name, first_change, last) in ancestors.chain([own]) {
-            let shared = other.share_of(name, last);
-            let shared_change = shared.map_or(0, |mark| mark.change).max(first_change);
-            unshared.writes += last.change.saturating_sub(shared_change);
+            let shared = other.share_of(name, last, &self.forks);
+            let shared_change = shared.map_or(EMPTY_CHANGE, |mark| mark.change).max(first_change);
+            unshared.writes += self.writes_between(name, shared_change, last.change);
             if let Some(shared) = shared {
                 unshared.after_revision = shared.revision.min(last.revision);
             }
@@ -127,13 +144,29 @@ impl History {
         unshared
     }
 
-    /// How much this history has of a copy of cluster `name` that ends at `last`.
-    fn share_of(&self, name: Name, last: Mark) -> Option<Mark> {
-        // A cluster has all its acknowledged writes, even if the member that reports lags.
-        if self.ancestry.name().matches(name) {
+    /// The difference of two change counts of cluster `name`, without the jumps of its forks.
+    fn writes_between(&self, name: Name, from: u64, to: u64) -> u64 {
+        // Half of a jump tells the counts before it from those after it: `end` lacks the entries that were not applied.
+        let is_between = |fork: &&Fork| {
+            let middle = fork.end.committed.change + fork.skipped / 2;
+            fork.cluster_id == name.cluster_id() && (from..to).contains(&middle)
+        };
+        let skipped: u64 = self.forks.iter().filter(is_between).map(|fork| fork.skipped).sum();
+        to.saturating_sub(from).saturating_sub(skipped)
+    }
+
+    /// How much this history has of a copy of cluster `name` that ends at `last` and has come through `known_forks`.
+    fn share_of(&self, name: Name, last: Mark, known_forks: &[Fork]) -> Option<Mark> {
+        let is_missed =
+            |fork: &&Fork| fork.cluster_id == name.cluster_id() && !known_forks.contains(fork);
+        let End { last: end, committed } = if let Some(fork) = self.forks.iter().find(is_missed) {
+            fork.end
+        } else if self.ancestry.name().matches(name) {
+            // A cluster has all its acknowledged writes, even if the member that reports lags.
             return Some(last);
-        }
-        let End { last: end, committed } = self.ancestry.ancestor(name)?.end?;
+        } else {
+            self.ancestry.ancestor(name)?.end?
+        };
         Some(match last.position.zip(end.position) {
             Some((last_position, end_position)) if last_position <= end_position => last,
             Some(((last_term, _), (end_term, _))) if last_term > end_term => committed,
@@ -143,6 +176,11 @@ impl History {
 
     fn discarded_writes_of(&self, other: &Self) -> u64 {
         let discards = self.discards.iter().filter(|it| it.cluster_id == other.ancestry.cluster_id);
-        discards.map(|it| it.writes).max().unwrap_or(0)
+        // A forced member acknowledges writes without a quorum.
+        let margin = if other.was_forced() { 0 } else { UNACKNOWLEDGED_WRITES_MAX };
+        discards
+            .map(|it| if it.has_ended { it.writes + margin } else { it.writes })
+            .max()
+            .unwrap_or(0)
     }
 }

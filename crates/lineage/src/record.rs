@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{Ancestor, Ancestry, End, HexId, History, Mark};
 
-/// The most ancestors and discards in a record. The oldest are dropped.
+/// The most ancestors, discards and forks in a record. The oldest are dropped.
 const CLUSTERS_MAX: usize = 64;
 
 /// More writes than any cluster has, and exact in JSON.
@@ -18,14 +18,29 @@ pub struct Record {
     pub identity: Option<HexId>,
     /// See [`Ancestry::ancestors`].
     pub ancestors: Vec<Ancestor>,
-    /// The cluster was begun in place of its ancestors. A directory from `snapshot restore` may be a mere copy.
+    /// The cluster was begun in place of its ancestors. A directory from `snapshot restore` is a mere copy.
     pub is_replacement: bool,
+    /// The Unix second at which the cluster replaced its ancestors, for messages. Release 0.6 does not record it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub began_s: Option<u64>,
     /// No leader has begun a term yet, so `first_change` is unknown.
     pub(crate) awaits_start: bool,
     pub(crate) first_change: u64,
     pub(crate) quiet: Option<Quiet>,
     pub(crate) discards: Vec<Discard>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) forks: Vec<Fork>,
     pub(crate) concession: Option<Concession>,
+}
+
+/// `--force-new-cluster` has continued a cluster, under the same ID, from a survivor whose history ended at `end`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Fork {
+    pub(crate) cluster_id: HexId,
+    pub(crate) end: End,
+    /// By how much the jump of revisions after `end` has raised the change count.
+    #[serde(default)]
+    pub(crate) skipped: u64,
 }
 
 /// No client has written since `last_write`, as long as the change count is `until`. Only changes that no client has
@@ -41,20 +56,29 @@ pub(crate) struct Quiet {
 pub(crate) struct Discard {
     pub(crate) cluster_id: HexId,
     pub(crate) writes: u64,
+    /// That cluster has lost its quorum for good with these writes, so it has acknowledged no further ones.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) has_ended: bool,
 }
 
-/// A cluster gives way to the older one that it had replaced.
+/// An operator's decision to keep an older cluster, and to give up the one that had replaced it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Concession {
     /// The older cluster.
     pub cluster_id: HexId,
     /// Where one of its members is reached.
     pub peer_urls: Vec<String>,
-    /// The member that recovers the older cluster, by an operator's decision. `None` if that cluster has a quorum and
-    /// the conceding one has no writes.
+    /// The member that recovers the older cluster. `None` where release 0.6 has given way without an operator.
     pub recovering_member: Option<HexId>,
     /// The conceding cluster's revision, which the recovery must exceed.
     pub revision: i64,
+}
+
+impl Concession {
+    /// Only an operator's decision has any effect.
+    pub(crate) fn is_chosen(&self) -> bool {
+        self.recovering_member.is_some()
+    }
 }
 
 /// A change of the record, as an entry in the raft log.
@@ -78,7 +102,8 @@ impl Record {
     /// The record of a cluster that a release before 0.6 has recovered from `parents`. Such a recovery gives up all
     /// writes of the lost members.
     pub fn of_earlier_release(parents: &[u64]) -> Self {
-        let discard = |id: &u64| Discard { cluster_id: HexId(*id), writes: ALL_WRITES };
+        let discard =
+            |id: &u64| Discard { cluster_id: HexId(*id), writes: ALL_WRITES, has_ended: false };
         Self {
             ancestors: Ancestry::of_ids(0, parents).ancestors,
             is_replacement: !parents.is_empty(),
@@ -90,13 +115,18 @@ impl Record {
     /// The record of a new cluster that has the data of this record's cluster, `cluster_id`, up to `end`.
     #[must_use]
     pub fn descendant(&self, cluster_id: u64, end: End) -> Self {
-        let mut next = Self { awaits_start: true, ..self.lasting() };
-        next.is_replacement = false;
+        let mut next =
+            Self { awaits_start: true, is_replacement: false, began_s: None, ..self.lasting() };
+        if !self.is_replacement {
+            next.ancestors.iter_mut().for_each(|ancestor| ancestor.is_copied = true);
+        }
+        next.forget_discards(cluster_id);
         next.add(Ancestor {
             cluster_id: HexId(cluster_id),
             identity: self.identity,
             first_change: if self.awaits_start { end.last.change } else { self.first_change },
             end: Some(end),
+            is_copied: false,
         });
         next
     }
@@ -113,6 +143,28 @@ impl Record {
         if !self.has_ancestor(cluster_id) {
             self.add(Ancestor { cluster_id: HexId(cluster_id), ..Ancestor::default() });
         }
+        for ancestor in self.ancestors.iter_mut().filter(|it| it.cluster_id.0 == cluster_id) {
+            ancestor.is_copied = false;
+        }
+    }
+
+    /// Records that `--force-new-cluster` continues this cluster, `cluster_id`, from a history that ends at `end`.
+    pub fn fork(&mut self, cluster_id: u64, end: End) {
+        self.forget_discards(cluster_id);
+        self.forks.push(Fork { cluster_id: HexId(cluster_id), end, skipped: 0 });
+        self.forks.drain(..self.forks.len().saturating_sub(CLUSTERS_MAX));
+    }
+
+    /// A decision about the members that a fork has cut off does not cover those that are lost later.
+    fn forget_discards(&mut self, cluster_id: u64) {
+        self.discards.retain(|discard| discard.cluster_id.0 != cluster_id);
+    }
+
+    /// Records that a jump of revisions raises the change count by `skipped` after the last fork. Those are no writes.
+    pub fn note_jump(&mut self, skipped: u64) {
+        if let Some(fork) = self.forks.last_mut() {
+            fork.skipped = skipped;
+        }
     }
 
     /// Whether an ancestor had this ID.
@@ -125,14 +177,19 @@ impl Record {
         self.ancestors.drain(..self.ancestors.len().saturating_sub(CLUSTERS_MAX));
     }
 
+    /// Gives up `writes` writes of another cluster. With `has_ended`, they include all that it has acknowledged.
+    pub fn discard(&mut self, cluster_id: HexId, writes: u64, has_ended: bool) {
+        self.discards.push(Discard { cluster_id, writes, has_ended });
+        self.discards.drain(..self.discards.len().saturating_sub(CLUSTERS_MAX));
+    }
+
     /// Applies an entry of the raft log.
     pub fn amend(&mut self, amendment: Amendment) {
         match amendment {
             Amendment::Identify(identity) => self.identity = Some(identity),
             Amendment::Discard { cluster_id, writes } => {
                 self.concession = None;
-                self.discards.push(Discard { cluster_id, writes });
-                self.discards.drain(..self.discards.len().saturating_sub(CLUSTERS_MAX));
+                self.discard(cluster_id, writes, false);
             }
             Amendment::Concede(concession) => self.concession = Some(concession),
         }
@@ -144,6 +201,13 @@ impl Record {
             self.first_change = before.change;
         }
         self.quiet = Some(Quiet { last_write: self.last_write(before), until: after.change });
+    }
+
+    /// Records a client write that has left the change count of the state `now` as it was, such as a change of a limit.
+    /// It counts as one change more, until the next write.
+    pub fn note_uncounted_write(&mut self, now: Mark) {
+        let last_write = Mark { change: now.change + 1, ..now };
+        self.quiet = Some(Quiet { last_write, until: now.change });
     }
 
     /// The last client write of a member whose state is `now`, or a later point.
@@ -160,17 +224,15 @@ impl Record {
     /// What a member of cluster `cluster_id` tells others.
     pub fn history(&self, cluster_id: u64, last_write: Mark) -> History {
         let first_change = if self.awaits_start { last_write.change } else { self.first_change };
-        // A write that has overtaken an automatic concession cancels it.
-        let is_valid =
-            |it: &Concession| it.recovering_member.is_some() || last_write.change <= first_change;
         History {
             ancestry: self.ancestry(cluster_id),
             is_replacement: self.is_replacement,
+            began_s: self.began_s,
             first_change,
             last_write,
             discards: self.discards.clone(),
-            concession: self.concession.clone().filter(is_valid),
-            may_concede: false,
+            forks: self.forks.clone(),
+            concession: self.concession.clone().filter(Concession::is_chosen),
         }
     }
 }

@@ -31,7 +31,7 @@ fn restored(from: &Record, cluster_id: u64, change: u64) -> Record {
 }
 
 fn newer(record: &Record, writes: u64) -> History {
-    History { may_concede: true, ..record.history(NEW, mark(9, JUMP + writes)) }
+    record.history(NEW, mark(9, JUMP + writes))
 }
 
 fn outcome(last_write: Mark, newer: &History) -> Option<(Outcome, u64, u64)> {
@@ -64,14 +64,12 @@ fn identity_tells_apart_two_clusters_with_one_id() {
 }
 
 #[test]
-fn side_with_the_only_unshared_writes_goes_on_and_two_such_sides_need_an_operator() {
+fn member_with_unshared_writes_needs_an_operator_even_if_the_successor_has_none() {
     let (idle, written) = (newer(&recovered(), 0), newer(&recovered(), 3));
     assert_eq!(outcome(mark(2, 10), &idle), Some((Outcome::Join, 0, 0)));
     assert_eq!(outcome(mark(2, 9), &written), Some((Outcome::Join, 0, 3)));
-    assert_eq!(outcome(mark(2, 12), &idle), Some((Outcome::Continue, 2, 0)));
+    assert_eq!(outcome(mark(2, 12), &idle), Some((Outcome::Hold, 2, 0)));
     assert_eq!(outcome(mark(2, 12), &written), Some((Outcome::Hold, 2, 3)));
-    let insisting = History { may_concede: false, ..idle };
-    assert_eq!(outcome(mark(2, 12), &insisting), Some((Outcome::Hold, 2, 0)));
 }
 
 #[test]
@@ -99,11 +97,12 @@ fn decision_covers_only_the_writes_that_the_operator_was_shown() {
 }
 
 #[test]
-fn write_cancels_an_automatic_concession_but_not_an_operators() {
+fn only_an_operators_concession_has_an_effect() {
     let mut record = recovered();
     record.amend(concession(None));
-    assert_eq!(outcome(mark(2, 9), &newer(&record, 0)), Some((Outcome::Continue, 0, 0)));
-    assert_eq!(outcome(mark(2, 12), &newer(&record, 1)), Some((Outcome::Hold, 2, 1)));
+    assert_eq!(newer(&record, 0).concession, None);
+    assert_eq!(outcome(mark(2, 9), &newer(&record, 0)), Some((Outcome::Join, 0, 0)));
+    assert_eq!(outcome(mark(2, 12), &newer(&record, 0)), Some((Outcome::Hold, 2, 0)));
 
     record.amend(concession(Some(HexId(2))));
     assert_eq!(outcome(mark(2, 9), &newer(&record, 1)), Some((Outcome::Hold, 0, 1)));
@@ -115,11 +114,68 @@ fn write_cancels_an_automatic_concession_but_not_an_operators() {
 }
 
 #[test]
-fn offline_restore_replaces_its_source_only_once_it_has_a_write() {
+fn offline_restore_replaces_no_cluster_even_after_its_own_recovery() {
     let copy = started(restored(&root(1), OLD, 5), JUMP);
-    assert_eq!(outcome(mark(2, 12), &newer(&copy, 0)), None);
-    assert_eq!(outcome(mark(2, 5), &newer(&copy, 1)), Some((Outcome::Join, 0, 1)));
-    assert_eq!(outcome(mark(2, 12), &newer(&copy, 1)), Some((Outcome::Hold, 7, 1)));
+    assert_eq!(outcome(mark(2, 5), &newer(&copy, 1)), None);
+
+    let mut next = restored(&copy, NEW, JUMP + 1);
+    next.replace(NEW);
+    let history = |record: &Record| record.history(9, mark(9, 3 * JUMP));
+    assert_eq!(outcome(mark(2, 5), &history(&next)), None);
+    assert_eq!(recovered().history(10, mark(9, JUMP)).meet(&history(&next)), None);
+    assert!(history(&next).replaces(NEW) && !history(&next).replaces(OLD));
+    next.replace(OLD);
+    assert!(history(&next).replaces(OLD));
+}
+
+#[test]
+fn one_of_two_recoveries_of_equal_logs_stops() {
+    let [one, other] = [NEW, 9].map(|id| recovered().history(id, mark(9, JUMP + 3)));
+    let meeting = one.meet(&other).unwrap();
+    assert_eq!((meeting.outcome, meeting.own.writes, meeting.other_writes), (Outcome::Hold, 3, 3));
+    assert_eq!(other.meet(&one), None);
+}
+
+#[test]
+fn member_that_a_forced_cluster_has_cut_off_keeps_its_writes() {
+    let mut forced = root(1);
+    forced.fork(OLD, End { last: mark(2, 10), committed: mark(2, 8) });
+    let weighed = |own: &Record, last_write, forced: &Record| {
+        let meeting = own.history(OLD, last_write).weigh(&forced.history(OLD, mark(50, 30)));
+        (meeting.outcome, meeting.own.writes)
+    };
+    assert_eq!(weighed(&root(1), mark(2, 10), &forced), (Outcome::Join, 0));
+    assert_eq!(weighed(&root(1), mark(3, 9), &forced), (Outcome::Hold, 1));
+    assert_eq!(weighed(&forced, mark(50, 40), &forced), (Outcome::Join, 0), "it has joined since");
+
+    let mut later = forced.descendant(OLD, End { last: mark(50, 30), committed: mark(50, 30) });
+    later.replace(OLD);
+    assert_eq!(outcome(mark(3, 9), &newer(&started(later, JUMP), 0)).unwrap().0, Outcome::Hold);
+
+    forced.amend(Amendment::Discard { cluster_id: HexId(OLD), writes: 1 });
+    assert_eq!(weighed(&root(1), mark(3, 9), &forced), (Outcome::Join, 1));
+    forced.fork(OLD, End { last: mark(50, 30), committed: mark(50, 30) });
+    assert_eq!(weighed(&root(1), mark(3, 9), &forced), (Outcome::Hold, 1));
+}
+
+#[test]
+fn change_of_a_limit_is_a_write() {
+    let last_write = |index| {
+        let (mut old, now) = (root(1), Mark { position: Some((2, index)), ..mark(2, 10) });
+        old.note_uncounted_write(now);
+        old.last_write(now)
+    };
+    let idle = newer(&recovered(), 0);
+    assert_eq!(outcome(last_write(10), &idle).unwrap().0, Outcome::Join);
+    assert_eq!(outcome(last_write(11), &idle), Some((Outcome::Hold, 1, 0)));
+}
+
+#[test]
+fn member_without_data_has_no_writes() {
+    let mut restore = Record::default();
+    restore.replace(OLD);
+    let empty = Mark { revision: 1, change: change_count(1, 0, 1), position: None };
+    assert_eq!(outcome(empty, &newer(&started(restore, JUMP), 0)), Some((Outcome::Join, 0, 0)));
 }
 
 #[test]
@@ -137,5 +193,18 @@ fn restore_from_before_a_recovery_replaces_the_recovered_cluster() {
 #[test]
 fn recovery_of_an_earlier_release_has_given_up_all_writes() {
     let earlier = Record::of_earlier_release(&[OLD]).history(NEW, Mark::default());
-    assert_eq!(outcome(mark(2, 12), &earlier), Some((Outcome::Join, 12, 0)));
+    assert_eq!(outcome(mark(2, 12), &earlier), Some((Outcome::Join, 10, 0)));
+}
+
+#[test]
+fn the_jump_after_a_fork_counts_as_no_writes() {
+    let at = |change| Mark { change, ..Mark::default() };
+    let end = |change| End { last: at(change), committed: at(change) };
+    let mut forced = Record::default();
+    let restored = forced.descendant(1, end(10)).history(2, at(10));
+    forced.fork(1, end(14));
+    forced.note_jump(2000);
+    for (change, writes) in [(14, 4), (2014, 4), (2017, 7)] {
+        assert_eq!(forced.history(1, at(change)).unshared_with(&restored).writes, writes);
+    }
 }

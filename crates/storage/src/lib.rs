@@ -45,7 +45,7 @@ pub use backend::{
 pub use data_dir::{
     ARCHIVES_KEPT, ArchivedMember, BootRecord, DataDir, DataDirError, DiskSpace, Identity,
     Incarnation, KnownCluster, MARKER_TITLE, MembershipStatus, Note, PinMismatch, PriorMembership,
-    Replacement, StagedDir,
+    Replacement, StagedDir, UnsharedWrites,
 };
 pub use export::{Export, ExportedAuth, ExportedRow};
 pub use log::{

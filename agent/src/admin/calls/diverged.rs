@@ -1,4 +1,4 @@
-//! `POST /v1/choose` and `GET /v1/lost-keys`: two related clusters both have writes that the other lacks.
+//! `POST /v1/choose` and `GET /v1/lost-keys`: old members have writes that the cluster which goes on lacks.
 
 use std::io;
 use std::path::Path;
@@ -71,6 +71,7 @@ pub async fn lost_keys(lifecycle: &Arc<Lifecycle>) -> Result<LostKeysResponse, A
         path: lost.path.display().to_string(),
         after_revision: lost.after_revision,
         keys: lost.keys.into_iter().map(describe).collect(),
+        other_writes: lost.other_writes,
         is_complete: lost.is_complete,
     })
 }

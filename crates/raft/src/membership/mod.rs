@@ -56,4 +56,4 @@ pub(crate) use report::VoterReport;
 pub(crate) use stability_timer::StabilityTimer;
 pub(crate) use state::Controller;
 pub use succession::{Choice, ChoiceError};
-pub(crate) use succession::{choose_cluster, tend_lineage};
+pub(crate) use succession::{ask_missing_members, choose_cluster, tend_lineage};

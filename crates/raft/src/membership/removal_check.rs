@@ -2,6 +2,7 @@
 //! the member was admitted and removed before it first ran, or all other members have moved. Also notices that the
 //! cluster was bootstrapped with an earlier disk of this member.
 
+use std::slice::from_ref;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -40,7 +41,7 @@ pub(crate) async fn ask_seeds_when_forgotten(shared: Arc<Shared>, seeds: SeedSou
         let cluster = shared.local.cluster;
         for (at, found) in answers.iter().filter(|(_, found)| found.cluster != cluster) {
             let other = OtherCluster { cluster: found.cluster, history: Box::new(found.history()) };
-            shared.local.meet_at_seed(&other, at);
+            shared.local.meet(&other, from_ref(at));
         }
         let is_rejected = answers.iter().any(|(_, found)| knows_another_disk(found, cluster))
             && unconfirmed_identity(&shared).is_some();
@@ -79,7 +80,7 @@ pub(crate) async fn ask_seeds_for_successor(shared: Arc<Shared>, seeds: SeedSour
             let requests = addresses.map(|address| async move {
                 if let Some(other) = other_cluster_at(&local.dialer, &address, local.cluster).await
                 {
-                    local.meet_at_seed(&other, &address);
+                    local.meet(&other, from_ref(&address));
                 }
             });
             join_all(requests).await;

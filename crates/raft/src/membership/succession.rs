@@ -5,34 +5,28 @@ use std::time::Duration;
 
 use api::Error;
 use futures::future::join_all;
-use host::task::blocking;
 use lineage::{Amendment, Concession, HexId, History, Meeting, Outcome};
-use storage::KnownCluster;
 use store::{Command, Op};
 use thiserror::Error;
 use tokio::time::{Instant, sleep};
 
 use crate::consensus::{RecordedIdentity, Shared};
 use crate::model::codec::Wire;
-use crate::model::conflict::{CONFLICT_WAIT, describe_conflict};
+use crate::model::conflict::{CONFLICT_WAIT, Conflict, ConflictSide};
 use crate::model::operation::Record;
 use crate::model::participation::Restriction;
 use crate::model::url::PeerAddress;
 use crate::model::waits::Advice;
 use crate::peer::{Rival, other_cluster_at};
-use crate::state_machine::add_unapplied_writes;
 
 /// The pause between two rounds while anything is pending.
 const PAUSE: Duration = Duration::from_millis(250);
 
-/// The bytes of log entries in one read.
-const READ_BYTES_MAX: u64 = 4 << 20;
+/// The pause between two queries to the addresses of the members that a recovery has left out.
+const MISSING_ASKED_EVERY: Duration = Duration::from_secs(10);
 
 /// Election timeouts for which a conceding member stays, so that its peers apply the concession too.
 const CONCESSION_SPREADS_IN: u32 = 2;
-
-/// Election timeouts without a leader after which a member assumes that its peers have conceded without it.
-const LEFT_BEHIND_AFTER: u32 = 10;
 
 /// How long the member that was chosen to recover is watched after that choice was undone.
 const UNDONE_CHOICE_WATCHED_FOR: Duration = Duration::from_secs(3600);
@@ -82,11 +76,10 @@ pub(crate) async fn tend_lineage(shared: Arc<Shared>) {
     let mut conceding = Conceding::default();
     loop {
         let lacks_identity = assign_identity(&shared).await;
-        let meeting = ask_other_clusters(&shared).await;
-        concede_without_writes(&shared).await;
+        ask_other_clusters(&shared).await;
         follow_concession(&shared, &mut conceding);
         watch_chosen_member(&shared, &mut conceding);
-        let message = conflict_message(&shared, meeting);
+        let message = conflict_message(&shared);
         let is_pending = lacks_identity
             || message.is_some()
             || conceding.since.is_some()
@@ -100,6 +93,19 @@ pub(crate) async fn tend_lineage(shared: Arc<Shared>) {
             () = shared.local.machine.lineage_to_tend.notified() => {}
             _ = leadership.changed() => {}
         }
+    }
+}
+
+/// Looks for a second recovery of the same cluster among the members that this one has left out. Neither cluster lists
+/// the other's members, so raft never connects them.
+pub(crate) async fn ask_missing_members(shared: Arc<Shared>) {
+    loop {
+        let missing = shared.local.machine.membership.read().lineage.missing.clone();
+        // After a concession, `watch_chosen_member` decides when to ask.
+        if shared.local.history().concession.is_none() {
+            missing.iter().for_each(|member| ask_at(&shared, &member.peer_urls));
+        }
+        sleep(MISSING_ASKED_EVERY).await;
     }
 }
 
@@ -121,38 +127,15 @@ async fn assign_identity(shared: &Shared) -> bool {
     amend(shared, Amendment::Identify(identity)).await.is_err()
 }
 
-/// Asks the addresses that have rejected this member. Returns the newer cluster beside which this member goes on.
-async fn ask_other_clusters(shared: &Shared) -> Option<(u64, Meeting)> {
+/// Asks the addresses that may belong to a newer cluster, and stops this member if one does.
+async fn ask_other_clusters(shared: &Shared) {
     let local = &shared.local;
     let requests = local.rivals.take_addresses().into_iter().map(async |address| {
-        let other = other_cluster_at(&local.dialer, &address, local.cluster).await?;
-        local.meet(&other, std::slice::from_ref(&address))?;
-        let history = history_with_log(shared);
-        let meeting = history.weigh(&other.history);
-        let rival = Rival {
-            member: HexId(local.member),
-            agent: shared.presence().agent,
-            history,
-            leads: shared.leads_undisputed() && shared.sees_quorum(),
-        };
-        if let Err(error) = rival.report_to(&local.dialer, &address).await {
-            tracing::debug!(%address, %error, "cannot report this member's writes to the newer cluster");
+        if let Some(other) = other_cluster_at(&local.dialer, &address, local.cluster).await {
+            local.meet(&other, std::slice::from_ref(&address));
         }
-        Some((other.cluster, meeting))
     });
-    join_all(requests).await.into_iter().flatten().next()
-}
-
-/// Counts the writes as this member's next start will, so that an operator's choice covers them. The member may never
-/// learn that its last entries were committed, even if it still believes that it has a leader.
-fn history_with_log(shared: &Shared) -> History {
-    let mut history = shared.local.history();
-    let end = shared.local.machine.mark();
-    let read = |next| shared.log.read(next, u64::MAX, READ_BYTES_MAX);
-    if let Err(error) = blocking(|| add_unapplied_writes(end, read, &mut history.last_write)) {
-        tracing::debug!(%error, "cannot count the writes at the end of the raft log");
-    }
-    history
+    join_all(requests).await;
 }
 
 /// The reporting members whose writes no operator has given up, with the most writes first.
@@ -167,58 +150,17 @@ fn open_conflicts(shared: &Shared, own: &History) -> Vec<(Rival, Meeting)> {
     conflicts
 }
 
-fn concession_to(rival: &Rival, own: &History, recovering_member: Option<HexId>) -> Amendment {
-    Amendment::Concede(Concession {
-        cluster_id: rival.history.ancestry.cluster_id,
-        peer_urls: rival.agent.peer_urls.clone(),
-        recovering_member,
-        revision: own.last_write.revision,
-    })
-}
-
-/// Gives way to an older cluster that has a quorum and writes, if this cluster has none.
-async fn concede_without_writes(shared: &Shared) {
-    let own = shared.local.history();
-    if own.concession.is_some() {
-        return;
-    }
-    let goes_on =
-        |(rival, meeting): &(Rival, Meeting)| rival.leads && meeting.outcome == Outcome::Continue;
-    let Some((rival, _)) = open_conflicts(shared, &own).into_iter().find(goes_on) else { return };
-    if !shared.sees_quorum() {
-        if shared.local.silence() > LEFT_BEHIND_AFTER * shared.election_timeout {
-            let cluster = rival.history.ancestry.cluster_id.0;
-            shared
-                .local
-                .record_successor(KnownCluster { cluster, peer_urls: rival.agent.peer_urls });
-        }
-        return;
-    }
-    tracing::warn!(
-        cluster = format!("{:x}", rival.history.ancestry.cluster_id.0),
-        "the cluster that this one replaced still runs, and only that cluster has new writes; rejoining it"
-    );
-    if let Err(error) = amend(shared, concession_to(&rival, &own, None)).await {
-        tracing::debug!(%error, "cannot record the concession; will retry");
-    }
-}
-
-/// Stops serving while the cluster has conceded, and stops the member once the older cluster can take it.
+/// Stops serving while an operator's choice of the older cluster holds. The chosen member learns of the decision from
+/// this cluster, which must therefore keep running.
 fn follow_concession(shared: &Shared, conceding: &mut Conceding) {
-    let local = &shared.local;
-    let concession = local.history().concession;
-    local.restrict(Restriction::Conceded, concession.is_some());
-    let Some(Concession { cluster_id, peer_urls, recovering_member, .. }) = concession else {
+    let concession = shared.local.history().concession;
+    shared.local.restrict(Restriction::Conceded, concession.is_some());
+    let Some(concession) = concession else {
         conceding.since = None;
         return;
     };
-    let waited = conceding.since.get_or_insert_with(Instant::now).elapsed();
-    if recovering_member.is_some() {
-        // That member learns of the decision from this cluster, which must therefore keep running.
-        conceding.chosen = Some((peer_urls, Instant::now()));
-    } else if waited >= CONCESSION_SPREADS_IN * shared.election_timeout {
-        local.record_successor(KnownCluster { cluster: cluster_id.0, peer_urls });
-    }
+    conceding.since.get_or_insert_with(Instant::now);
+    conceding.chosen = Some((concession.peer_urls, Instant::now()));
 }
 
 /// Looks for the cluster that the chosen member recovers. The member may have begun before the choice was undone.
@@ -243,10 +185,9 @@ fn ask_at(shared: &Shared, peer_urls: &[String]) {
     shared.local.ask_about_cluster(&addresses);
 }
 
-fn conflict_message(shared: &Shared, as_older: Option<(u64, Meeting)>) -> Option<String> {
+fn conflict_message(shared: &Shared) -> Option<String> {
     let (cluster, own) = (shared.local.cluster, shared.local.history());
     if let Some(concession) = &own.concession {
-        concession.recovering_member?;
         return Some(format!(
             "an operator has chosen cluster {:x} over this one, which serves no keys; waiting for the member at {} to \
              recover it. To keep this cluster after all, run quorate admin choose --keep {cluster:x}",
@@ -254,11 +195,19 @@ fn conflict_message(shared: &Shared, as_older: Option<(u64, Meeting)>) -> Option
             concession.peer_urls.join(", ")
         ));
     }
-    if let Some((newer, meeting)) = as_older {
-        return Some(describe_conflict(cluster, newer, &meeting));
-    }
-    let (rival, meeting) = open_conflicts(shared, &own).into_iter().next()?;
-    Some(describe_conflict(rival.history.ancestry.cluster_id.0, cluster, &meeting))
+    let conflicts = open_conflicts(shared, &own);
+    let (first, meeting) = conflicts.first()?;
+    let older_id = first.history.ancestry.cluster_id;
+    let rivals = conflicts.iter().map(|(rival, _)| rival);
+    let rivals = rivals.filter(|rival| rival.history.ancestry.cluster_id == older_id);
+    let older = ConflictSide {
+        cluster: older_id.0,
+        members: rivals.clone().map(|rival| rival.agent.name.clone()).collect(),
+        time_s: rivals.filter_map(|rival| rival.stopped_s).max(),
+    };
+    let members = shared.members().into_iter().map(|member| member.name).collect();
+    let newer = ConflictSide { cluster, members, time_s: own.began_s };
+    Some(Conflict { older, newer, meeting: *meeting }.describe())
 }
 
 /// See [`crate::Node::choose_cluster`].
@@ -277,7 +226,13 @@ pub(crate) async fn choose_cluster(shared: &Shared, chosen: u64) -> Result<Choic
         let found = conflicts.iter().find(|(rival, _)| cluster_of(rival).0 == chosen);
         let (rival, meeting) =
             found.ok_or(ChoiceError::UnknownCluster { chosen, own: cluster, older })?;
-        (concession_to(rival, &own, Some(rival.member)), meeting.other_writes)
+        let concession = Concession {
+            cluster_id: cluster_of(rival),
+            peer_urls: rival.agent.peer_urls.clone(),
+            recovering_member: Some(rival.member),
+            revision: own.last_write.revision,
+        };
+        (Amendment::Concede(concession), meeting.other_writes)
     };
     amend(shared, amendment).await?;
     tracing::warn!(

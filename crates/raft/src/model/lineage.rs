@@ -47,6 +47,7 @@ impl Lineage {
         let missing = self.missing.iter().cloned().chain(lost).collect();
         let mut record = self.record.clone();
         record.replace(parent);
+        record.began_s = Some(host::unix_time_s());
         let (parents, missing) = (newest(parents, PARENTS_MAX), newest(missing, MISSING_MAX));
         Self { parents, missing, record }
     }

@@ -30,7 +30,7 @@ pub enum Restriction {
     ClusterCorrupt,
     /// A leader with a quorum contradicts the member's history.
     Forked,
-    /// The cluster has given way to the older one that it had replaced.
+    /// An operator has chosen the older cluster that this one had replaced.
     Conceded,
     /// The disk has no space for the raft log or the database to grow.
     DiskFull,

@@ -17,7 +17,8 @@ use super::Node;
 use super::call_back::{CALLS_QUEUED_MAX, Call, answer_calls};
 use super::server::serve;
 use crate::bootstrap::config::Config;
-use crate::bootstrap::start::{OpenedStorage, StartError};
+use crate::bootstrap::error::StartError;
+use crate::bootstrap::start::OpenedStorage;
 use crate::consensus::Shared;
 use crate::consensus::candidacy::{Candidacy, pause_after_votes};
 use crate::consensus::contact::monitor_peers;
@@ -36,8 +37,8 @@ use crate::consensus::service::{ServiceState, commit_when_asked};
 use crate::membership::Controller;
 use crate::membership::tasks;
 use crate::membership::{
-    MoveHold, announce_addresses, ask_seeds_for_successor, ask_seeds_when_forgotten,
-    run_leader_loop, tend_lineage, watch_first_sync,
+    MoveHold, announce_addresses, ask_missing_members, ask_seeds_for_successor,
+    ask_seeds_when_forgotten, run_leader_loop, tend_lineage, watch_first_sync,
 };
 use crate::model::condition::judge::Judge;
 use crate::model::condition::thresholds::Thresholds;
@@ -80,7 +81,6 @@ impl Node {
             hooks,
             config.dialer(),
         );
-        local.has_witness = config.boot().is_some_and(|boot| boot.witness.is_some());
         // Release 0.6 pins no member when it is admitted.
         local.was_admitted =
             opened.data_dir.has_asked_to_join()? && !opened.data_dir.pins().is_empty();
@@ -284,6 +284,7 @@ fn spawn_tasks(
     tasks.spawn_boxed(monitor_peers(shared.clone()));
     tasks.spawn_boxed(track_forks(shared.clone()));
     tasks.spawn_boxed(tend_lineage(shared.clone()));
+    tasks.spawn_boxed(ask_missing_members(shared.clone()));
     tasks.spawn_boxed(read_skipped_values(shared.local.machine.clone()));
     let committer = shared.clone();
     tasks.spawn_boxed(commit_when_asked(shared.service.checks.clone(), move |limit| {

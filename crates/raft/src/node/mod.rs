@@ -31,7 +31,10 @@ use store::{AuthInfo, Command, CommandId, CommandKind, MemberId, Op, Outcome, Sh
 use tokio::sync::{Mutex, watch};
 use tokio::task::JoinSet;
 
-use crate::bootstrap::recovery::{ClusterOrigin, RecoverError, Recovered, RecoveryPlan, Survivor};
+use crate::bootstrap::error::RecoverError;
+use crate::bootstrap::recovery::{
+    ClusterOrigin, Predecessor, Recovered, RecoveryPlan, RestoreRefused, Succession, Survivor,
+};
 use crate::consensus::leadership::Leadership;
 use crate::consensus::read_index::ReadIndex;
 use crate::consensus::{Shared, propagation};
@@ -293,6 +296,11 @@ impl Node {
     /// If this member knows of no such conflict, or the cluster has no quorum.
     pub async fn choose_cluster(&self, cluster: u64) -> Result<Choice, ChoiceError> {
         choose_cluster(&self.shared, cluster).await
+    }
+
+    /// What this member has applied of its cluster's history, for a comparison with another cluster.
+    pub fn history(&self) -> lineage::History {
+        self.shared.local.history()
     }
 
     /// The cluster's identity and ancestors.
@@ -570,6 +578,20 @@ impl Node {
             let survivor = Survivor::of(local.data_dir.clone())?;
             survivor.recover(local.machine.store_options.clone(), revisions_skipped, now_s).await
         })
+    }
+
+    /// Asks the other members what a restore on this one would replace. Takes a few seconds at most.
+    ///
+    /// # Errors
+    /// If this member cannot stop a cluster that runs.
+    pub fn predecessor(&self) -> BoxFuture<'_, Result<Predecessor, RestoreRefused>> {
+        Box::pin(Predecessor::of_running(&self.shared))
+    }
+
+    /// Takes this member and all others that respond out of raft, for a confirmed restore. Afterwards this member can
+    /// only be shut down.
+    pub fn stop_for_restore(&self) -> BoxFuture<'_, Succession> {
+        Box::pin(Succession::of_running(&self.shared))
     }
 
     /// The archives of earlier members in this data directory, oldest first.

@@ -68,7 +68,7 @@ pub(super) async fn answer(
         }
         Kind::Rival => {
             let rival = Rival::parse(&mut payload).map_err(io::Error::other)?;
-            // A cluster without writes of its own gives way to the reporting member's.
+            // An operator may choose the reporting member's data over this cluster's.
             if matches!(proof, Proof::Missing | Proof::Wrong) {
                 let what = "a report of an older cluster's writes";
                 return Ok(refuse(

@@ -76,8 +76,6 @@ pub(crate) struct LocalMember {
     pub(crate) high_water: HighWaterMarks,
     pub(crate) forks: ForkDetector,
     pub(crate) rivals: Rivals,
-    /// The witness fences the clusters that this one has replaced, so this one never gives way by itself.
-    pub(crate) has_witness: bool,
     /// This member was admitted by a join request, whose response has pinned the other members.
     pub(crate) was_admitted: bool,
     /// A leader has sent something to this process, or this member has been elected.
@@ -123,7 +121,6 @@ impl LocalMember {
             high_water: HighWaterMarks::default(),
             forks,
             rivals: Rivals::default(),
-            has_witness: false,
             was_admitted: false,
             has_seen_leader: AtomicBool::new(false),
             superseded: Once::new(),
@@ -403,6 +400,12 @@ impl LocalMember {
     /// Every connection to the recovered cluster reports this at the same moment. Only the first caller writes, and
     /// the others wait for it, so that the process cannot exit in the middle of the write.
     pub(crate) fn record_successor(&self, successor_cluster: KnownCluster) {
+        self.yield_to(successor_cluster);
+        self.hooks.fatal(StopReason::Superseded);
+    }
+
+    /// The part of [`Self::record_successor`] that takes this member out of raft. The caller must stop it.
+    pub(crate) fn yield_to(&self, successor_cluster: KnownCluster) {
         self.restrict(Restriction::Superseded, true);
         let record = || {
             let cluster = format!("{:x}", successor_cluster.cluster);
@@ -417,7 +420,6 @@ impl LocalMember {
         };
         blocking(|| self.superseded.call_once(record));
         self.machine.waiters.give_up();
-        self.hooks.fatal(StopReason::Superseded);
     }
 
     /// Handles a rejected handshake. A removal or recovery stops this member; other reasons are logged for the

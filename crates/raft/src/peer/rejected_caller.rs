@@ -42,11 +42,7 @@ impl RejectedCaller {
             return Ok(());
         }
         let request = first_frame(&mut self.stream).await?;
-        let mut notice = local.and_then(|local| end_of_membership(local, request));
-        // This caller cannot ask the cluster to give way, so it must not wait for that.
-        if let Some(successor) = notice.as_mut().and_then(|notice| notice.successor.as_mut()) {
-            successor.history.may_concede = false;
-        }
+        let notice = local.and_then(|local| end_of_membership(local, request));
         let refusal = notice.unwrap_or_else(|| HandshakeRejection::new(self.reason.clone()));
         frame::write(&mut self.stream, &Frame::new(Kind::Refused, 0, refusal.to_bytes())).await
     }

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::io;
 use std::time::Duration;
 
-use lineage::{HexId, History, Meeting, Outcome};
+use lineage::{HexId, History};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use storage::KnownCluster;
@@ -36,8 +36,10 @@ pub(crate) struct Rival {
     pub(crate) member: HexId,
     pub(crate) agent: ProcessIdentity,
     pub(crate) history: History,
-    /// The member leads its cluster, and a quorum has answered it recently.
+    /// Always false. Release 0.6 requires the field.
     pub(crate) leads: bool,
+    /// The Unix second at which the member first found the conflict. Release 0.6 omits it.
+    pub(crate) stopped_s: Option<u64>,
 }
 
 wire_json!(Rival);
@@ -72,11 +74,9 @@ impl Rivals {
 }
 
 impl LocalMember {
-    /// The history that this member reports to an accepted caller.
+    /// The history that this member reports to a caller.
     pub(crate) fn history(&self) -> History {
-        let mut history = self.machine.history(self.cluster);
-        history.may_concede = !self.has_witness;
-        history
+        self.machine.history(self.cluster)
     }
 
     pub(crate) fn hear_rival(&self, rival: Rival) {
@@ -98,24 +98,12 @@ impl LocalMember {
         self.machine.lineage_to_tend.notify_one();
     }
 
-    /// As [`Self::meet`], at an address that may not be a member's. A directory from `snapshot restore` is ignored there:
-    /// it may be a copy for a test, at an address that was reassigned.
-    pub(crate) fn meet_at_seed(&self, other: &OtherCluster, seed: &PeerAddress) {
-        if other.history.is_replacement {
-            self.meet(other, std::slice::from_ref(seed));
-        }
-    }
-
     /// Stops this member if `other`, which responds at `addresses`, has replaced its cluster. Its next start decides
-    /// about the data, from the whole raft log. Returns the meeting if the member goes on instead.
-    pub(crate) fn meet(&self, other: &OtherCluster, addresses: &[PeerAddress]) -> Option<Meeting> {
-        let meeting = self.history().meet(&other.history)?;
-        if meeting.outcome == Outcome::Continue {
-            self.ask_about_cluster(addresses);
-            return Some(meeting);
+    /// about the data, from the whole raft log.
+    pub(crate) fn meet(&self, other: &OtherCluster, addresses: &[PeerAddress]) {
+        if self.history().meet(&other.history).is_some() {
+            let peer_urls = addresses.iter().map(ToString::to_string).collect();
+            self.record_successor(KnownCluster { cluster: other.cluster, peer_urls });
         }
-        let peer_urls = addresses.iter().map(ToString::to_string).collect();
-        self.record_successor(KnownCluster { cluster: other.cluster, peer_urls });
-        None
     }
 }

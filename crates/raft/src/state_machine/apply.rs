@@ -53,6 +53,11 @@ struct ApplyBatch {
 }
 
 impl ApplyBatch {
+    /// The lineage records the position of a change of a limit, so such a change ends its batch.
+    fn ends_with_limit(&self) -> bool {
+        self.commands.last().is_some_and(|command| matches!(command.op(), Op::Limit(_)))
+    }
+
     fn is_full(&self) -> bool {
         let commands_max = host::limit("apply batch commands", COMMANDS_PER_LOCK, 1..=4);
         self.commands.len() >= commands_max || self.bytes >= COMMAND_BYTES_PER_LOCK
@@ -111,7 +116,7 @@ impl MachineState {
                     )?;
                 }
             }
-            if pending.is_full() {
+            if pending.is_full() || pending.ends_with_limit() {
                 self.apply_commands(&mut pending, None)?;
                 host::step("full batch applied").await;
             }
@@ -160,10 +165,14 @@ impl MachineState {
             if let Some(before) = expired_since {
                 self.note_quiet(before);
             }
+            let has_changed_limit = pending.ends_with_limit();
+            if has_changed_limit {
+                self.note_limit_change(last);
+            }
             // Apply this after the commands, in log order: one of them may come from a member that is being
             // removed.
             let membership = match special {
-                None if follows_election || expired_since.is_some() => {
+                None if follows_election || expired_since.is_some() || has_changed_limit => {
                     Some(self.membership.read().to_bytes())
                 }
                 None => None,

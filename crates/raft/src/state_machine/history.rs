@@ -2,17 +2,18 @@
 
 use lineage::{History, Mark, change_count};
 use openraft::EntryPayload;
-use storage::{LogError, LogRecord};
+use storage::{LogError, LogPosition, LogRecord};
 use store::v2::Write;
-use store::{Command, Op, Origin};
+use store::{Command, Op, Origin, SharedStore};
 
 use super::state::MachineState;
-use crate::log::decode;
+use crate::log::{decode, to_position};
+use crate::model::types::LogId;
 
-/// Whether the command may change keys, users or roles for a client.
+/// Whether the command may change keys, users, roles or limits for a client.
 pub(crate) fn is_client_write(command: &Command) -> bool {
     match command.op() {
-        Op::Put(_) | Op::DeleteRange(_) | Op::Txn(_) | Op::Auth(_) => true,
+        Op::Put(_) | Op::DeleteRange(_) | Op::Txn(_) | Op::Auth(_) | Op::Limit(_) => true,
         Op::LeaseRevoke(_) => !matches!(command.origin(), Origin::Member),
         Op::V2(request) => !matches!(request.write, Write::Expire(_)),
         Op::Compact(_)
@@ -22,7 +23,6 @@ pub(crate) fn is_client_write(command: &Command) -> bool {
         | Op::MemberAttributes(_)
         | Op::ClusterVersion(_)
         | Op::MembershipRecord(_)
-        | Op::Limit(_)
         | Op::Downgrade(_) => false,
     }
 }
@@ -56,15 +56,19 @@ pub(crate) fn add_unapplied_writes(
     }
 }
 
+/// The end of the state in `store`, whose last log entry is at `position`.
+pub(crate) fn mark_at(store: &SharedStore, position: Option<LogPosition>) -> Mark {
+    let (revision, change) = store.read(|store| {
+        let revision = store.current_revision();
+        (revision, change_count(revision, store.v2().index().0, store.auth().revision()))
+    });
+    Mark { revision, change, position: position.map(|position| (position.term, position.index)) }
+}
+
 impl MachineState {
     /// Where the applied state ends.
     pub(crate) fn mark(&self) -> Mark {
-        let (revision, change) = self.store.read(|store| {
-            let revision = store.current_revision();
-            (revision, change_count(revision, store.v2().index().0, store.auth().revision()))
-        });
-        let position = self.applied().map(|id| (id.leader_id.term, id.index));
-        Mark { revision, change, position }
+        mark_at(&self.store, self.applied().map(to_position))
     }
 
     /// The history of the applied state. It does not wait for applying, which a full disk can block, and so may count an
@@ -73,6 +77,12 @@ impl MachineState {
         let now = self.mark();
         let record = &self.membership.read().lineage.record;
         record.history(cluster, record.last_write(now))
+    }
+
+    /// Records that the entry `id`, the last one applied, has changed a limit. No counter shows that.
+    pub(super) fn note_limit_change(&self, id: LogId) {
+        let now = Mark { position: Some((id.leader_id.term, id.index)), ..self.mark() };
+        self.membership.write().lineage.record.note_uncounted_write(now);
     }
 
     /// Records that no client has written since the state was at `before`.

@@ -20,7 +20,7 @@ pub(crate) type Raft = openraft::Raft<TypeConfig, Machine>;
 mod tests;
 
 pub use export::{FrozenState, SnapshotLineage};
-pub(crate) use history::add_unapplied_writes;
+pub(crate) use history::{add_unapplied_writes, mark_at};
 pub(crate) use membership::ClusterMembership;
 pub(crate) use snapshot::{SnapshotData, stored_membership};
 pub(crate) use state::{Machine, MachineState};

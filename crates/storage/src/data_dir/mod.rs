@@ -56,6 +56,7 @@ pub use error::{DataDirError, PinMismatch};
 pub use handle::DataDir;
 pub use handle::archive::{ARCHIVES_KEPT, ArchivedMember, PriorMembership};
 pub use handle::archive_space::DiskSpace;
+pub use handle::related_clusters::UnsharedWrites;
 pub use handle::replacement::Replacement;
 pub use identity::{Identity, MembershipStatus};
 pub use incarnation::Incarnation;

@@ -236,8 +236,16 @@ pub enum BootRecord {
     Forked,
     /// The revision after which the member has writes that the cluster which replaced its own lacks.
     Diverged,
+    /// The number of those writes, and the Unix second at which they were first found.
+    DivergedWrites,
     /// The Unix second until which a cluster that was restored in place grants no lease.
     LeasePause,
+    /// The successor was announced by a restore, which may fail before that cluster exists.
+    AwaitsRestore,
+    /// The auth revision with which a restore began, until root has the deployer's password.
+    Restored,
+    /// The database's revision at `--force-new-cluster`, until the revision is raised.
+    Forced,
 }
 
 impl BootRecord {
@@ -255,7 +263,11 @@ impl BootRecord {
             Self::SuccessorSilent => "heir-silent",
             Self::Forked => "forked",
             Self::Diverged => "diverged",
+            Self::DivergedWrites => "diverged-writes",
             Self::LeasePause => "lease-pause",
+            Self::AwaitsRestore => "awaits-restore",
+            Self::Restored => "restored",
+            Self::Forced => "forced",
         }
     }
 }

@@ -1,12 +1,13 @@
 //! Hosts that a recovery or restore has left behind. Together they may serve the old cluster again.
 
+use lineage::{Meeting, Outcome};
 use tls::make::inspect;
 
-use super::console::say;
+use super::console::{failure, say};
 use super::deployment::Deployment;
 use super::file::Host;
 use super::survey::{Report, Survey};
-use super::{certificates, checks, generation, state};
+use super::{certificates, generation, state};
 use crate::model::failure::Failure;
 
 /// Probes the abandoned hosts. One that is in the file again is an ordinary host.
@@ -18,7 +19,7 @@ pub async fn survey(deployment: &mut Deployment) -> Result<(Vec<Host>, Survey), 
 }
 
 /// Whether the host still has the old cluster. Its address may have gone to another machine, even to a `current` one.
-pub fn holds_old_cluster(
+fn holds_old_cluster(
     deployment: &Deployment,
     current: &Survey,
     report: &Report,
@@ -51,15 +52,73 @@ pub fn notice(host: &Host) -> String {
     )
 }
 
+/// The hosts among `returned` that still have the old cluster.
+pub fn holders<'a>(
+    deployment: &Deployment,
+    current: &Survey,
+    returned: &'a Survey,
+) -> Result<Vec<&'a Report>, Failure> {
+    let mut holders = Vec::new();
+    for report in &returned.reports {
+        if holds_old_cluster(deployment, current, report)? {
+            holders.push(report);
+        }
+    }
+    Ok(holders)
+}
+
+/// Compares the histories that the members have reported over ssh, so the two clusters need no contact. `None` unless both
+/// members run.
+fn compare(current: &Survey, holder: &Report) -> Option<Meeting> {
+    let old = holder.facts.member.status.as_ref()?.history.as_ref()?;
+    Some(old.weigh(current.view()?.history.as_ref()?))
+}
+
+/// What to say if one of `holders` has writes that the current cluster lacks.
+pub fn conflict(current: &Survey, holders: &[&Report]) -> Option<String> {
+    let hosts = Vec::from_iter(holders.iter().map(|holder| holder.host().to_string())).join(", ");
+    let remedy = format!(
+        "To give those writes up, run systemctl disable --now quorate on {hosts}, and then quoratectl cluster up"
+    );
+    for holder in holders {
+        if let Some(message) = holder.facts.member.conflict() {
+            return Some(format!("{}: {message}. {remedy}", holder.host()));
+        }
+    }
+    let meetings = holders.iter().filter_map(|holder| compare(current, holder));
+    let held = meetings.filter(|meeting| meeting.outcome == Outcome::Hold);
+    let Meeting { own, other_writes, .. } = held.max_by_key(|meeting| meeting.own.writes)?;
+    Some(format!(
+        "histories have diverged: the old cluster on {hosts} still runs, and has {} writes after revision {} that the \
+         new cluster lacks, which has {other_writes} of its own. Take those hosts out of the applications' endpoints, \
+         and save their data with quorate admin snapshot FILE there. {remedy}",
+        own.writes, own.after_revision
+    ))
+}
+
 /// Stops and forgets the abandoned hosts that have returned.
+///
+/// # Errors
+/// If one has writes that the current cluster lacks, or may have some and the operator does not confirm.
 pub async fn stop_returned(deployment: &mut Deployment, current: &Survey) -> Result<(), Failure> {
     if deployment.state.abandoned.is_empty() {
         return Ok(());
     }
     let (mut hosts, returned) = survey(deployment).await?;
-    checks::check_no_conflict(&returned)?;
+    let holders = holders(deployment, current, &returned)?;
+    if let Some(conflict) = conflict(current, &holders) {
+        return Err(failure(conflict));
+    }
+    let mut risks = Vec::new();
+    for holder in &holders {
+        if holder.facts.disks.has_database && compare(current, holder).is_none() {
+            let host = holder.host();
+            risks.push(format!("{host} has data of the old cluster, which is archived; it may have writes that the new one lacks"));
+        }
+    }
+    deployment.confirm(&risks).await?;
     for report in &returned.reports {
-        if holds_old_cluster(deployment, current, report)? {
+        if holders.iter().any(|holder| holder.host() == report.host()) {
             say(&format!("{} has returned with the old cluster: stop it", report.host()));
             if let Err(error) = report.remote.retire().await {
                 say(&format!("Warning: {error}; switch that host off"));

@@ -105,9 +105,12 @@ pub fn check_own_ca(deployment: &Deployment) -> Result<(), Failure> {
 
 /// Checks that no member awaits an operator's choice between two clusters. A plan would archive one side's writes.
 pub fn check_no_conflict(survey: &Survey) -> Result<(), Failure> {
-    let line =
-        |report: &Report| Some(format!("{}: {}", report.host(), report.facts.member.conflict()?));
-    refuse_if_any(&Vec::from_iter(survey.ours().filter_map(line)))
+    let reporting =
+        survey.ours().filter_map(|report| Some((report, report.facts.member.conflict()?)));
+    // A member of the newer cluster knows all members of both sides.
+    let best = reporting.min_by_key(|(report, _)| report.facts.member.serving().is_none());
+    let Some((report, message)) = best else { return Ok(()) };
+    Err(failure(format!("{}: {message}", report.host())))
 }
 
 /// Checks that the serving members are the cluster of the state, under the names of the file.
@@ -120,8 +123,8 @@ pub fn check_cluster(deployment: &Deployment, survey: &Survey) -> Result<(), Fai
         && !view.continues(recorded)
     {
         return Err(failure(format!(
-            "the hosts serve cluster {id} instead of {recorded}; if you restored it by hand, or {recorded} has given \
-             way to it, delete cluster_id in tls/{}. Otherwise they serve an old cluster: stop them",
+            "the hosts serve cluster {id} instead of {recorded}; if you restored it by hand, delete cluster_id \
+             in tls/{}. Otherwise they serve an old cluster: stop them",
             state::NAME
         )));
     }

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use json_types::status::WaitStatus;
 use serde::Serialize;
 use tls::ExpiryStage;
 use tls::make::inspect;
@@ -78,7 +79,11 @@ pub async fn run(deployment: &mut Deployment, printer: &mut Printer) -> Result<(
 
 impl Overview {
     fn add(&mut self, problem: String) {
-        if !self.problems.contains(&problem) {
+        let is_repeated = |shown: &String| {
+            *shown == problem
+                || shown.contains(WaitStatus::CONFLICT) && problem.contains(WaitStatus::CONFLICT)
+        };
+        if !self.problems.iter().any(is_repeated) {
             self.problems.push(problem);
         }
     }
@@ -95,18 +100,18 @@ impl Overview {
         survey: &Survey,
     ) -> Result<(), Failure> {
         let (hosts, returned) = abandoned::survey(deployment).await?;
-        for host in &hosts {
-            let Some(report) = returned.of(host) else {
-                self.notes.push(abandoned::notice(host));
-                continue;
-            };
-            if abandoned::holds_old_cluster(deployment, survey, report)?
-                && !report.facts.member.service.is_off()
-            {
-                self.add(format!(
-                    "{host} runs a member of the old cluster, whose later writes the new one lacks; quoratectl cluster up stops it"
-                ));
-            }
+        let silent = hosts.iter().filter(|host| returned.of(host).is_none());
+        self.notes.extend(silent.map(abandoned::notice));
+        let holders = abandoned::holders(deployment, survey, &returned)?;
+        if let Some(conflict) = abandoned::conflict(survey, &holders) {
+            self.add(conflict);
+            return Ok(());
+        }
+        for holder in holders.iter().filter(|holder| !holder.facts.member.service.is_off()) {
+            let host = holder.host();
+            self.add(format!(
+                "{host} runs a member of the old cluster; quoratectl cluster up stops it"
+            ));
         }
         Ok(())
     }

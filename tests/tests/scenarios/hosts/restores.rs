@@ -33,8 +33,7 @@ pub async fn an_old_member_stays_out_of_a_restored_cluster(kubelet: Kubelet) {
     restore(&kubelet, restored).await;
     kubelet.start(restored).await;
     serve_past_dead_after(&kubelet, restored).await;
-    // It has the writes after the snapshot.
-    restored[0].logs("histories have diverged").await;
+    // The restored cluster is another one, so the old member only lacks its quorum.
     assert!(!old.is_ready().await && old.members().await.is_none());
 
     old.kill();

@@ -190,7 +190,13 @@ impl SurveyedMember {
         let Some(ReportOutcome::Received(report)) = &self.report else { return };
         // This member's own conditions are local ones.
         if !is_own {
-            let waits = report.waits.iter().map(|wait| (named.clone(), wait.clone()));
+            // All members report the same conflict between two clusters.
+            let is_conflict =
+                |line: &String| line.starts_with(json_types::status::WaitStatus::CONFLICT);
+            let remote = facts.remote_conditions.iter().map(|(_, line)| line);
+            let has_conflict = remote.chain(&facts.local_conditions).any(is_conflict);
+            let waits = report.waits.iter().filter(|wait| !(has_conflict && is_conflict(wait)));
+            let waits = waits.map(|wait| (named.clone(), wait.clone()));
             facts.remote_conditions.extend(waits);
         }
         if let Some(shortage) = report.backup_shortage {

@@ -36,7 +36,7 @@ pub(super) use self::restore::{RestoreInputs, restored_cluster_id};
 use super::directory::DirectoryState;
 use super::loss::{Absentee, absentee};
 use super::probe::SeedResponse;
-use crate::bootstrap::new_cluster::BootstrapPolicy;
+use crate::bootstrap::config::BootstrapPolicy;
 use crate::model::controller_config::Platform;
 use crate::model::marker::{Marker, ProcessIdentity};
 use crate::model::owner::Owner;
@@ -76,6 +76,8 @@ pub(super) struct DirectoryMarks {
     pub(super) has_lost_log_disk: bool,
     /// The member has stopped in order to recover its cluster from quorum loss.
     pub(super) is_recovery_due: bool,
+    /// The member has stopped for a restore on another member.
+    pub(super) awaits_restore: bool,
     /// The directory was restored or imported, and its member has never run.
     pub(super) is_unstarted_restore: bool,
     /// The member was found to have writes that the successor of its cluster lacks.
@@ -201,11 +203,9 @@ impl JoinInputs<'_> {
             || self.marker().is_some_and(|marker| marker.supersedes(cluster))
     }
 
-    /// How a superseded directory compares with the cluster that it is to join.
+    /// How the directory compares with the cluster that goes on without its member.
     pub(super) fn meeting_with_successor(&self) -> Option<Meeting> {
-        let DirectoryState::Superseded { successor_cluster } = self.state else { return None };
-        let peer = used::successor_peer(self, successor_cluster)?;
-        Some(self.history?.weigh(&peer.found.history()))
+        used::compare(self).map(|(_, meeting)| meeting)
     }
 
     fn veto(&self) -> Option<Veto> {
@@ -254,7 +254,7 @@ pub(super) enum JoinAction {
     Hold { successor: u64, meeting: Meeting },
     /// An operator has chosen this data over the successor, which has reached this revision.
     RecoverChosen { successor: KnownCluster, revision: i64 },
-    /// The successor has given way: forget it, then decide again.
+    /// The member's own cluster runs in its successor's place: forget the successor, then decide again.
     Reinstate,
     /// Give the restored directory this cluster ID, then decide again.
     ChangeCluster(u64),
@@ -294,6 +294,12 @@ pub(super) fn decide(now: &JoinInputs<'_>) -> JoinAction {
              stop this process, or empty the directory if it should join"
                 .to_owned(),
         );
+    }
+    let is_left_out = action == JoinAction::StayOut && now.state == DirectoryState::Removed;
+    if (leads_to_join || is_left_out)
+        && let Some(hold) = used::keep_unshared_writes(now)
+    {
+        return hold;
     }
     if action == JoinAction::Resume && now.marks.is_recovery_due {
         return JoinAction::Recover;

@@ -15,9 +15,9 @@ use super::policy::{StartMode, StartPolicy};
 use super::{
     JoinProcedure, JoinProgress, PAUSE_MIN, RestartCause, RoundOutcome, diverged, superseded,
 };
+use crate::bootstrap::error::{StartError, StartFault};
+use crate::bootstrap::initial::{check_may_bootstrap, listed_member_id};
 use crate::bootstrap::new_cluster::{BootstrapAgreement, InitialClusterBootstrap};
-use crate::bootstrap::start::{StartError, check_may_bootstrap, listed_member_id};
-use crate::bootstrap::start_fault::StartFault;
 use crate::model::fail_point::fail_point;
 use crate::model::milestone::Milestone;
 
@@ -75,14 +75,14 @@ impl JoinProcedure<'_> {
                 Ok(RoundOutcome::AtOnce)
             }
             JoinAction::Hold { successor, meeting } => {
-                Ok(self.hold(facts, successor, &meeting).await)
+                self.hold(&directory, facts, successor, meeting).await
             }
             JoinAction::RecoverChosen { successor, revision } => {
                 self.recover_chosen(directory, &successor, revision).await
             }
             JoinAction::Reinstate => {
                 tracing::warn!(
-                    "the cluster that had replaced this member's has given way; resuming"
+                    "this member's cluster runs again in its successor's place; resuming"
                 );
                 blocking(|| directory.forget_successor())?;
                 Ok(RoundOutcome::AtOnce)

@@ -15,14 +15,15 @@ use super::decide::{
 use super::directory::{DirectoryState, state_of};
 use super::probe::{PROBE_TIMEOUT, SeedFailure, SeedResponse, probe_all};
 use super::{BootSettings, JoinProcedure, RestartCause, RestoreKind};
-use crate::bootstrap::config::Config;
-use crate::bootstrap::new_cluster::BootstrapPolicy;
-use crate::bootstrap::recovery::stored_history;
-use crate::bootstrap::start::{
-    StartError, find_own_urls, initial_member_identity, initial_members_of, peers,
+use crate::bootstrap::config::{BootstrapPolicy, Config};
+use crate::bootstrap::error::StartError;
+use crate::bootstrap::initial::{
+    find_own_urls, initial_member_identity, initial_members_of, peers,
 };
+use crate::bootstrap::recovery::stored_history;
 use crate::model::marker::{self, HexId, Marker, ProcessIdentity};
 use crate::model::owner::{Owner, tokens_differ};
+use crate::model::surroundings::Sighting;
 use crate::model::url::PeerAddress;
 use crate::model::witness::WitnessReading;
 use crate::peer::{
@@ -45,7 +46,7 @@ pub(super) struct JoinFacts {
     pub(super) state: DirectoryState,
     marks: DirectoryMarks,
     pub(super) identity: Option<Identity>,
-    /// Read only if another cluster responds.
+    /// Read only if another cluster responds, or one that was forced.
     pub(super) history: Option<History>,
     successor: Option<KnownCluster>,
     may_bootstrap: bool,
@@ -54,6 +55,8 @@ pub(super) struct JoinFacts {
     pub(super) answers: Vec<SeedResponse>,
     /// The peers that run, and reject this member's certificate.
     pub(super) rejections: Vec<SeedFailure>,
+    /// The addresses that gave no usable response.
+    silent: Vec<String>,
     pub(super) boot: Option<BootInputs>,
     /// The expected value for a compare-and-swap at the witness.
     pub(super) reading: WitnessReading,
@@ -88,6 +91,37 @@ impl JoinFacts {
             seeds.contains(address)
                 || own.is_some_and(|own| found.cluster == own || found.replaces(own))
         });
+    }
+
+    /// What a restore on this member would replace.
+    pub(super) fn sighting(&self) -> Sighting {
+        let marker = self.marker();
+        let named = [
+            self.past.and_then(|past| past.cluster),
+            self.identity.map(|identity| identity.cluster_id),
+            self.successor.as_ref().map(|successor| successor.cluster),
+            marker.map(|marker| marker.cluster.0),
+        ];
+        let superseded = marker.into_iter().flat_map(|marker| &marker.superseded).map(|id| id.0);
+        let damaged = self.answers.iter().filter(|peer| peer.is_damaged());
+        let all = superseded
+            .chain(damaged.map(|peer| peer.found.cluster))
+            .chain(named.into_iter().flatten());
+        let mut clusters = Vec::new();
+        for cluster in all.filter(|cluster| *cluster != 0) {
+            clusters.retain(|earlier| *earlier != cluster);
+            clusters.push(cluster);
+        }
+        let running = self.answers.iter().find(|peer| {
+            !peer.found.members.is_empty() || peer.holding() == Some(&DiskState::Starting)
+        });
+        Sighting {
+            clusters,
+            revision: marker.map_or(0, |marker| marker.revision),
+            silent: self.silent.clone(),
+            is_alone: self.answers.is_empty() && self.silent.is_empty(),
+            running_at: running.map(|peer| peer.address.to_string()),
+        }
     }
 
     pub(super) fn marker(&self) -> Option<&Marker> {
@@ -142,6 +176,7 @@ impl JoinProcedure<'_> {
             past: blocking(|| directory.past())?,
             answers: Vec::new(),
             rejections: Vec::new(),
+            silent: Vec::new(),
             boot: None,
             reading: WitnessReading::default(),
         };
@@ -185,15 +220,19 @@ impl JoinProcedure<'_> {
                 boot.silent_seed = settings.silent_seed(&silent);
             }
             facts.answers = answers;
+            facts.silent = silent.iter().map(|failure| failure.address.to_string()).collect();
             facts.rejections =
                 silent.into_iter().filter(|failure| is_refusal(&failure.error)).collect();
             facts.drop_reused_addresses(&seeds);
         }
+        let may_lack_writes = |peer: &SeedResponse, cluster_id: u64| {
+            let is_other = peer.found.cluster != cluster_id;
+            let is_forced =
+                facts.state != DirectoryState::Valid && peer.found.history().was_forced();
+            !peer.found.members.is_empty() && (is_other || is_forced)
+        };
         if let Some(Identity { cluster_id, .. }) = identity
-            && facts
-                .answers
-                .iter()
-                .any(|peer| !peer.found.members.is_empty() && peer.found.cluster != cluster_id)
+            && facts.answers.iter().any(|peer| may_lack_writes(peer, cluster_id))
         {
             facts.history = blocking(|| stored_history(directory, cluster_id))?;
         }
@@ -214,6 +253,8 @@ impl JoinProcedure<'_> {
         Ok(DirectoryMarks {
             is_copy: blocking(|| directory.boot_record(BootRecord::Copy))?.is_some(),
             has_lost_log_disk: blocking(|| directory.has_lost_log_disk()),
+            awaits_restore: blocking(|| directory.boot_record(BootRecord::AwaitsRestore))?
+                .is_some(),
             is_recovery_due: self.settings.finding == Some(RestartCause::QuorumLost),
             is_unstarted_restore: blocking(|| is_unstarted_restore(directory)),
             holds_writes: blocking(|| directory.boot_record(BootRecord::Diverged))?.is_some(),

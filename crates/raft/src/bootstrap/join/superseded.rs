@@ -6,8 +6,8 @@ use storage::{BootRecord, DataDir};
 use super::facts::JoinFacts;
 use super::long_wait::STUCK_AFTER;
 use super::{JoinProcedure, RoundOutcome};
+use crate::bootstrap::error::StartError;
 use crate::bootstrap::recovery::Survivor;
-use crate::bootstrap::start::StartError;
 
 impl JoinProcedure<'_> {
     /// Keeps the data and waits. After a delay, `quorate recover` is allowed to use this data. With `recovers`,
@@ -21,6 +21,9 @@ impl JoinProcedure<'_> {
         // A cluster that rejects this member is not lost, and a recovery here would supersede it.
         if let Some(rejection) = facts.rejections.first() {
             note_recovered_cluster(&directory, false)?;
+            if let Some(conflict) = self.hold_rejected(&directory, rejection).await? {
+                return Ok(conflict);
+            }
             return Ok(RoundOutcome::after(format!(
                 "the cluster was recovered without this member, and {} rejects its peer certificate ({}); this \
                  member keeps its data. Give it a new certificate to rejoin, or stop it",

@@ -27,7 +27,9 @@ pub struct LostKeys {
     pub after_revision: i64,
     /// Each key with the revision of its last change, and whether that was a deletion.
     pub keys: BTreeMap<Vec<u8>, (i64, bool)>,
-    /// False if the list was cut at its size limit.
+    /// The writes that `keys` does not show: to v2 keys, users, roles or limits, or compacted ones. An upper bound.
+    pub other_writes: u64,
+    /// False if there are other writes, or the list was cut at its size limit.
     pub is_complete: bool,
 }
 
@@ -75,16 +77,26 @@ pub(crate) fn stored_history(
 /// # Errors
 /// When the data cannot be read, or the copy cannot be written.
 pub fn lost_keys(data_dir: &Path, scratch: &Path) -> Result<Option<LostKeys>, RecoverError> {
-    let Some((path, member, after_revision)) = DataDir::diverged_member(data_dir)? else {
+    let Some((path, member, unshared)) = DataDir::diverged_member(data_dir)? else {
         return Ok(None);
     };
     std::fs::create_dir(scratch)?;
     replay_archive(&member, scratch)?;
-    let mut lost = LostKeys { path, after_revision, keys: BTreeMap::new(), is_complete: true };
-    let mut bytes = 0;
+    let database = Backend::look(scratch)?.unwrap_or_default();
+    let record = stored_membership(database.membership.clone())?.lineage.record;
+    // Later revisions are those of expiries, which are not counted as writes.
+    let last_write = record.last_write(mark_of(&database));
+    let (after_revision, other_writes) = (unshared.after_revision, unshared.count);
+    let mut lost =
+        LostKeys { path, after_revision, other_writes, is_complete: true, ..LostKeys::default() };
+    let (mut bytes, mut counted_revision) = (0, after_revision);
     let note = |row: ExportedRow<'_>| {
         if row.revision.main <= after_revision {
             return Ok::<_, BackendError>(());
+        }
+        if row.revision.main > counted_revision && row.revision.main <= last_write.revision {
+            counted_revision = row.revision.main;
+            lost.other_writes = lost.other_writes.saturating_sub(1);
         }
         if !lost.keys.contains_key(row.key) {
             bytes += row.key.len() + KEY_OVERHEAD_BYTES;
@@ -101,5 +113,6 @@ pub fn lost_keys(data_dir: &Path, scratch: &Path) -> Result<Option<LostKeys>, Re
     let listed = backend.export(None).and_then(|rows| rows.each_row(note));
     backend.close();
     listed.map_err(io::Error::other)?;
+    lost.is_complete &= lost.other_writes == 0;
     Ok(Some(lost))
 }

@@ -74,7 +74,8 @@ pub(super) fn is_redundant(member: &Path, cluster: u64) -> bool {
     if identity.cluster_id != cluster {
         return false;
     }
-    files.lacks_boot_record(BootRecord::RolledBack) && files.lacks_boot_record(BootRecord::Forked)
+    let marks = [BootRecord::RolledBack, BootRecord::Forked, BootRecord::Diverged];
+    marks.into_iter().all(|mark| files.lacks_boot_record(mark))
 }
 
 /// The size of the database and the log, as far as they are on the file system of `disk`. An archive does not

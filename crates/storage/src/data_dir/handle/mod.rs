@@ -5,7 +5,7 @@ pub(super) mod archive_space;
 mod inspect;
 mod record;
 mod refused;
-mod related_clusters;
+pub(super) mod related_clusters;
 pub(super) mod replacement;
 
 use std::fs;

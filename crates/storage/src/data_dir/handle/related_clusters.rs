@@ -16,7 +16,53 @@ use crate::data_dir::state::{BootRecord, KnownCluster, MemberFiles, Relation};
 use crate::data_dir::switch::Switch;
 use crate::data_dir::{layout, sealed};
 
+/// The writes of a member that the cluster which goes on without it lacks.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct UnsharedWrites {
+    /// Both have the writes up to this revision.
+    pub after_revision: i64,
+    /// An upper bound; 0 in a record of release 0.6.
+    pub count: u64,
+    /// The Unix second at which the member first found them; `None` in a record of release 0.6.
+    pub found_s: Option<u64>,
+}
+
+impl UnsharedWrites {
+    fn read(files: &MemberFiles) -> Result<Option<Self>, DataDirError> {
+        let line = files.boot_record(BootRecord::Diverged)?;
+        let Some(after_revision) = line.and_then(|line| line.parse().ok()) else { return Ok(None) };
+        let line = files.boot_record(BootRecord::DivergedWrites)?.unwrap_or_default();
+        let mut numbers = line.split(' ').map_while(|word| word.parse().ok());
+        Ok(Some(Self {
+            after_revision,
+            count: numbers.next().unwrap_or(0),
+            found_s: numbers.next(),
+        }))
+    }
+}
+
 impl DataDir {
+    /// What [`Self::record_unshared_writes`] has recorded.
+    ///
+    /// # Errors
+    /// When that cannot be read.
+    pub fn unshared_writes(&self) -> Result<Option<UnsharedWrites>, DataDirError> {
+        UnsharedWrites::read(&self.files())
+    }
+
+    /// Durably records the member's unshared writes. The record moves into the archive.
+    ///
+    /// # Errors
+    /// When that cannot be written.
+    pub fn record_unshared_writes(&self, writes: UnsharedWrites) -> Result<(), DataDirError> {
+        let found_s = writes.found_s.map(|time_s| time_s.to_string()).unwrap_or_default();
+        self.set_boot_record(
+            BootRecord::DivergedWrites,
+            Some(&format!("{} {found_s}", writes.count)),
+        )?;
+        self.set_boot_record(BootRecord::Diverged, Some(&writes.after_revision.to_string()))
+    }
+
     /// Durably records that `successor_cluster` supersedes this directory's cluster, or the one that it was going to bootstrap.
     ///
     /// # Errors
@@ -26,7 +72,7 @@ impl DataDir {
         sealed::sync_directory(&self.path)
     }
 
-    /// Makes the member's directory usable again, after its successor has given way.
+    /// Makes the member's directory usable again, once its cluster runs in its successor's place.
     ///
     /// # Errors
     /// When that cannot be written.
@@ -41,24 +87,27 @@ impl DataDir {
             let reinstated = Identity { standing: MembershipStatus::Member, ..*identity };
             self.update_identity(identity, reinstated)?;
         }
-        self.files().remove_related_cluster(Relation::Successor)
+        self.files().remove_related_cluster(Relation::Successor)?;
+        if self.boot_record(BootRecord::AwaitsRestore)?.is_some() {
+            self.set_boot_record(BootRecord::AwaitsRestore, None)?;
+        }
+        Ok(())
     }
 
     /// The current member of a data directory, or else its newest archive, that has [`BootRecord::Diverged`]: its
-    /// directory, its files and the recorded revision. Takes no lock, because no process writes to such a member.
+    /// directory, its files and the recorded writes. Takes no lock, because no process writes to such a member.
     ///
     /// # Errors
     /// When the directory or a record cannot be read.
     pub fn diverged_member(
         path: &Path,
-    ) -> Result<Option<(PathBuf, ArchivedMember, i64)>, DataDirError> {
+    ) -> Result<Option<(PathBuf, ArchivedMember, UnsharedWrites)>, DataDirError> {
         let mut members = layout::archives(path)?;
         members.push(path.join(MEMBER));
         for member in members.into_iter().rev() {
-            let line = MemberFiles::at(&member).boot_record(BootRecord::Diverged)?;
-            if let Some(revision) = line.and_then(|line| line.parse().ok()) {
+            if let Some(writes) = UnsharedWrites::read(&MemberFiles::at(&member))? {
                 let files = ArchivedMember::of_member(&member);
-                return Ok(Some((member, files, revision)));
+                return Ok(Some((member, files, writes)));
             }
         }
         Ok(None)

@@ -30,8 +30,7 @@ fn recovered() -> Record {
 
 fn successor(mut record: Record, writes: u64) -> SeedResponse {
     record.note_quiet(mark(FIRST_CHANGE), mark(FIRST_CHANGE));
-    let mut history = record.history(SUCCESSOR, mark(FIRST_CHANGE + writes));
-    history.may_concede = true;
+    let history = record.history(SUCCESSOR, mark(FIRST_CHANGE + writes));
     let mut peer = quorate();
     (peer.found.cluster, peer.found.history) = (SUCCESSOR, Some(Box::new(history)));
     peer
@@ -61,25 +60,42 @@ fn decided(state: DirectoryState, own_writes: u64, peer: SeedResponse) -> JoinAc
 }
 
 #[test]
-fn member_resumes_only_if_it_has_all_the_writes() {
+fn member_stops_whichever_side_has_writes() {
     let valid = DirectoryState::Valid;
     let stops = JoinAction::Supersede(known(&quorate()));
-    assert_eq!(decided(valid, 1, successor(recovered(), 0)), JoinAction::Resume);
+    assert_eq!(decided(valid, 1, successor(recovered(), 0)), stops);
     assert_eq!(decided(valid, 0, successor(recovered(), 0)), stops);
     assert_eq!(decided(valid, 1, successor(recovered(), 1)), stops);
 }
 
 #[test]
-fn restored_copy_at_a_mere_seed_stops_no_member() {
-    let action = decided(DirectoryState::Valid, 0, successor(restored(), 1));
-    assert!(!matches!(action, JoinAction::Supersede(_)), "{action:?}");
+fn restored_copy_at_a_members_address_stops_no_member() {
+    let mut copy = successor(restored(), 1);
+    copy.address = PeerAddress::parse("http://b:1").unwrap();
+    assert_eq!(decided(DirectoryState::Valid, 0, copy), JoinAction::Resume);
+}
+
+#[test]
+fn member_that_a_forced_cluster_has_removed_archives_only_shared_writes() {
+    let mut record = Record::default();
+    record.fork(CLUSTER, End { last: mark(SHARED), committed: mark(SHARED) });
+    let mut forced = quorate();
+    forced.found.history = Some(Box::new(record.history(CLUSTER, mark(FIRST_CHANGE))));
+    assert_eq!(decided(DirectoryState::Removed, 0, forced.clone()), JoinAction::Archive);
+    for state in [DirectoryState::Removed, DirectoryState::RolledBack { last: (1, 1) }] {
+        let action = decided(state, 2, forced.clone());
+        assert!(
+            matches!(action, JoinAction::Hold { meeting, .. } if meeting.own.writes == 2),
+            "{action:?}"
+        );
+    }
 }
 
 #[test]
 fn superseded_member_keeps_its_writes_until_an_operator_chooses() {
     let joins = JoinAction::JoinRequest { cluster: SUCCESSOR };
     assert_eq!(decided(SUPERSEDED, 0, successor(recovered(), 1)), joins);
-    let action = decided(SUPERSEDED, 2, successor(recovered(), 1));
+    let action = decided(SUPERSEDED, 2, successor(recovered(), 0));
     assert!(matches!(action, JoinAction::Hold { meeting, .. } if meeting.own.writes == 2));
 
     let mut kept = recovered();

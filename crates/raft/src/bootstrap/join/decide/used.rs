@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use health::quorum_size;
-use lineage::{HexId, Outcome};
+use lineage::{HexId, Meeting, Outcome, Relation};
 use storage::KnownCluster;
 use store::MemberId;
 
@@ -153,7 +153,7 @@ fn of_dismissed(
 
 /// The data stays in place until the recovered cluster grants a membership, because its only member may still fail.
 pub(super) fn of_superseded(now: &JoinInputs<'_>, successor_cluster: u64) -> JoinAction {
-    let Some((cluster, member)) = now.own else { return JoinAction::Archive };
+    let Some((cluster, _)) = now.own else { return JoinAction::Archive };
     if let Some(boot) = now.boot {
         if boot.platform.excludes(&boot.agent.name) {
             return JoinAction::StayOut;
@@ -163,28 +163,60 @@ pub(super) fn of_superseded(now: &JoinInputs<'_>, successor_cluster: u64) -> Joi
         }
     }
     let Some(peer) = successor_peer(now, successor_cluster) else {
-        if has_successor_given_way(now, cluster) {
+        let resumes =
+            if now.marks.awaits_restore { has_restore_failed } else { has_successor_given_way };
+        if resumes(now, cluster) {
             return JoinAction::Reinstate;
         }
         let recovers = is_last_copy(now, successor_cluster);
         return JoinAction::AwaitRecoveredCluster { recovers };
     };
-    if let Some(meeting) = now.meeting_with_successor()
-        && meeting.outcome != Outcome::Join
-    {
-        if let Some(concession) = peer.found.history().concession
-            && concession.recovering_member == Some(HexId(member.0))
-        {
-            let peer_urls = vec![peer.address.to_string()];
-            let successor = KnownCluster { cluster: peer.found.cluster, peer_urls };
-            return JoinAction::RecoverChosen { successor, revision: concession.revision };
-        }
-        return JoinAction::Hold { successor: peer.found.cluster, meeting };
+    if let Some(hold) = keep_unshared_writes(now) {
+        return hold;
     }
     if !peer.has_quorum() {
         return no_quorum(now, peer.found.cluster);
     }
     JoinAction::JoinRequest { cluster: peer.found.cluster }
+}
+
+/// Compares the histories before a member gives up its data. `None` if the data may be archived.
+pub(super) fn keep_unshared_writes(now: &JoinInputs<'_>) -> Option<JoinAction> {
+    let ((_, member), (peer, meeting)) = now.own.zip(compare(now))?;
+    if meeting.outcome == Outcome::Join {
+        return None;
+    }
+    if let Some(concession) = peer.found.history().concession
+        && concession.recovering_member == Some(HexId(member.0))
+    {
+        let peer_urls = vec![peer.address.to_string()];
+        let successor = KnownCluster { cluster: peer.found.cluster, peer_urls };
+        return Some(JoinAction::RecoverChosen { successor, revision: concession.revision });
+    }
+    Some(JoinAction::Hold { successor: peer.found.cluster, meeting })
+}
+
+/// A member of the cluster that goes on without the directory's member, and how the two histories compare.
+pub(super) fn compare<'a>(now: &JoinInputs<'a>) -> Option<(&'a SeedResponse, Meeting)> {
+    let (history, (cluster, _)) = now.history.zip(now.own)?;
+    let weighed = |peer: &'a SeedResponse| (peer, history.weigh(&peer.found.history()));
+    match now.state {
+        DirectoryState::Superseded { successor_cluster } => {
+            successor_peer(now, successor_cluster).map(weighed)
+        }
+        // After `--force-new-cluster`, the members of both sides respond with the same ID.
+        DirectoryState::Removed | DirectoryState::Corrupt | DirectoryState::RolledBack { .. } => {
+            let is_own = |peer: &&SeedResponse| {
+                peer.found.cluster == cluster && !peer.found.members.is_empty()
+            };
+            let peers = now.answers.iter().filter(is_own).chain(replacing_peer(now, cluster));
+            peers
+                .map(weighed)
+                .max_by_key(|(_, meeting)| (meeting.outcome == Outcome::Hold, meeting.own.writes))
+        }
+        // A member that has left had handed its writes to its cluster.
+        DirectoryState::New | DirectoryState::Valid | DirectoryState::Left => None,
+    }
 }
 
 /// A member of the newest cluster that has replaced the directory's, preferably one with a quorum.
@@ -220,6 +252,18 @@ fn has_successor_given_way(now: &JoinInputs<'_>, cluster: u64) -> bool {
     !urls.is_empty() && urls.iter().all(has_rejoined) && !now.is_over(cluster)
 }
 
+/// Whether the member that has stopped this one for a restore runs as a member of `cluster` again. Until its restore ends,
+/// that member does not report that it runs.
+fn has_restore_failed(now: &JoinInputs<'_>, cluster: u64) -> bool {
+    let urls = now.successor.map_or(&[][..], |successor| &successor.peer_urls);
+    let has_resumed = |peer: &SeedResponse| {
+        peer.found.cluster == cluster
+            && peer.running().is_some()
+            && urls.iter().any(|url| PeerAddress::parse(url).as_ref() == Some(&peer.address))
+    };
+    now.answers.iter().any(has_resumed) && !now.is_over(cluster)
+}
+
 /// Whether `auto` may recover from superseded data: every member of `successor_cluster` responds and none has data. If there are
 /// several copies, or a copy and a backup, an operator chooses.
 fn is_last_copy(now: &JoinInputs<'_>, successor_cluster: u64) -> bool {
@@ -241,26 +285,12 @@ fn is_last_copy(now: &JoinInputs<'_>, successor_cluster: u64) -> bool {
     absent_seed(boot.silent_seed.as_ref(), &boot.platform).is_none()
 }
 
-/// A member of a cluster that has replaced `cluster`, and whether the directory's member goes on beside it.
-fn replacing_peer<'a>(now: &JoinInputs<'a>, cluster: u64) -> Option<(&'a SeedResponse, bool)> {
-    let compared = now.answers.iter().filter_map(|peer| {
-        let Some(history) = now.history else {
-            return peer.found.replaces(cluster).then_some((peer, false));
-        };
-        let other = peer.found.history();
-        if !other.is_replacement && !is_at_initial_member(now, peer) {
-            return None;
-        }
-        let outcome = history.meet(&other)?.outcome;
-        Some((peer, outcome == Outcome::Continue && now.state == DirectoryState::Valid))
-    });
-    compared.min_by_key(|(_, goes_on)| *goes_on)
-}
-
-fn is_at_initial_member(now: &JoinInputs<'_>, peer: &SeedResponse) -> bool {
-    let mut urls =
-        now.boot.iter().flat_map(|boot| &boot.initial_members).flat_map(|it| &it.peer_urls);
-    urls.any(|url| PeerAddress::parse(url).as_ref() == Some(&peer.address))
+/// A member of a cluster that has replaced `cluster`.
+fn replacing_peer<'a>(now: &JoinInputs<'a>, cluster: u64) -> Option<&'a SeedResponse> {
+    now.answers.iter().find(|peer| match now.history {
+        Some(history) => history.meet(&peer.found.history()).is_some(),
+        None => peer.found.replaces(cluster),
+    })
 }
 
 /// Decides for a member whose cluster has been superseded.
@@ -268,7 +298,7 @@ fn supersede(now: &JoinInputs<'_>, cluster: u64) -> JoinAction {
     if now.state == DirectoryState::Left {
         return JoinAction::Archive;
     }
-    let answered = replacing_peer(now, cluster).map(|(peer, _)| KnownCluster {
+    let answered = replacing_peer(now, cluster).map(|peer| KnownCluster {
         cluster: peer.found.cluster,
         peer_urls: vec![peer.address.to_string()],
     });
@@ -292,8 +322,9 @@ fn misplaced(now: &JoinInputs<'_>, cluster: u64) -> Option<JoinAction> {
     if let Some(action) = now.boot.and_then(|boot| other_owner(boot, cluster)) {
         return Some(action);
     }
-    let goes_on = replacing_peer(now, cluster).map(|(_, goes_on)| goes_on);
-    if goes_on == Some(false) || now.marker().is_some_and(|marker| marker.supersedes(cluster)) {
+    if replacing_peer(now, cluster).is_some()
+        || now.marker().is_some_and(|marker| marker.supersedes(cluster))
+    {
         if let Some(action) = repeated_restore::decide(now, cluster) {
             return Some(action);
         }
@@ -301,16 +332,20 @@ fn misplaced(now: &JoinInputs<'_>, cluster: u64) -> Option<JoinAction> {
     }
     let boot = now.boot?;
     let own_cluster_responds = now.answers.iter().any(|peer| peer.found.cluster == cluster);
-    if own_cluster_responds || goes_on.is_some() {
+    if own_cluster_responds {
         return None;
     }
-    // The members of a cluster that this one has replaced stop when they meet it.
-    let is_replaced = |peer: &SeedResponse| {
-        now.history.is_some_and(|history| peer.found.history().meet(history).is_some())
+    // The members of a cluster that this one has replaced stop when they meet it. A restored directory that clients have
+    // written to is no wrong volume either.
+    let is_predecessor = |peer: &SeedResponse| {
+        let Some(history) = now.history else { return false };
+        let other = peer.found.history();
+        let is_source = history.ancestry.relation_to(&other.ancestry) == Relation::Descendant;
+        other.meet(history).is_some() || is_source && history.has_own_writes()
     };
     // A response alone proves nothing: the address may have been reassigned to an unrelated cluster.
     let mut live_peers =
-        now.answers.iter().filter(|peer| majority_responds(now, peer) && !is_replaced(peer));
+        now.answers.iter().filter(|peer| majority_responds(now, peer) && !is_predecessor(peer));
     let other = live_peers.find(|peer| expects_this_member(now, boot, peer))?;
     Some(JoinAction::Foreign(format!(
         "belongs to cluster {cluster:x}, but the member at {} belongs to cluster {:x}",
