@@ -125,12 +125,18 @@ impl Damage {
     /// For a survivor that keeps its cluster ID, and has only the writes up to `kept_revision`.
     pub fn force_without_all_writes(&mut self, survivor: MachineId, kept_revision: i64) {
         self.durable.set(survivor, Some(kept_revision));
-        self.allow_fork("--force-new-cluster continues a log that lacks committed entries");
+        self.allow_fork(
+            "--force-new-cluster skips revisions, and its log may lack committed entries",
+        );
     }
 
-    /// For a quorum that returns while the cluster that has superseded it is down.
-    pub fn allow_overlap(&mut self) {
-        self.excuse.as_mut().expect("the members were given up").may_overlap = true;
+    /// For intact members without which an operator begins another cluster. Each side serves its own history until the
+    /// two meet, which the clients' checks must allow. The caller checks which writes remain.
+    pub fn leave_out(&mut self, ids: &[MachineId]) {
+        ids.iter().for_each(|id| self.lose(*id, LossKind::Removed));
+        self.allow_operator("two clusters may need a choice");
+        self.allow_loss("an operator has begun a second cluster", false);
+        self.excuse.as_mut().expect("the loss was just allowed").may_overlap = true;
     }
 
     /// For servers with new peer URLs. If nothing answers at an old address, the others must confirm the move.

@@ -72,7 +72,7 @@ struct Options {
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=1_000_000))]
     minutes: Option<u64>,
     /// Run a scripted scenario; the seed chooses only its timing.
-    #[arg(long, value_name = "NAME", conflicts_with_all = ["seeds", "minutes"], value_parser = clap::builder::PossibleValuesParser::new(scenarios::all_names()))]
+    #[arg(long, value_name = "NAME", conflicts_with_all = ["seeds", "minutes"], value_parser = clap::builder::PossibleValuesParser::new(scenarios::names()))]
     scenario: Option<String>,
     /// Run every scripted scenario.
     #[arg(long, conflicts_with_all = ["seed", "seeds", "minutes", "scenario", "harsh", "verbose"])]

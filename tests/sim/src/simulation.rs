@@ -16,6 +16,7 @@ use std::time::Duration;
 
 use agent::member::Member;
 
+pub use self::careless::Meeting;
 pub use self::disaster::{Disaster, RestoreMethod, SMALL_DISK_FREE_BYTES};
 pub use self::healing::Ending;
 use self::plan::Plan;

@@ -10,16 +10,27 @@ use crate::machine::image::Image;
 use crate::machine::network::MachineId;
 use crate::operator::{self, recovery, restore};
 use crate::setup::{Platform, Setup};
-use crate::simulation::Simulation;
+use crate::simulation::{Meeting, Simulation};
 use crate::{health, trace};
 
 pub const ALL: &[Scenario] = &[
     ("recovered_member_is_down_while_the_others_return", recovered_member_is_down),
-    ("unused_recovery_gives_way_to_the_quorum_behind_a_partition", || {
+    ("random_meeting", || {
+        let mut script = Script::running(Setup { size: 3, ..Setup::random() });
+        script.clients.add_random_clients();
+        script.clients.start_optional(&script.cluster.setup);
+        script.wait(10);
+        script.expect_healthy(30);
+        Meeting::random().play(&mut script).unwrap_or_else(|violation| panic!("{violation}"));
+        script
+    }),
+    ("unused_recovery_does_not_give_way_by_itself", || {
         let mut script = split_off(Setup::of_size(3), recover_first);
         let old = cluster_id(&script, 1);
         script.end_faults();
-        expect_all_in(&mut script, old);
+        expect_conflict(&mut script);
+        choose(&mut script, old);
+        script.expect_healthy(120);
         expect_only_history_with(script, OLD_KEY)
     }),
     ("operator_keeps_the_newer_of_two_clusters_with_writes", || {
@@ -35,17 +46,9 @@ pub const ALL: &[Scenario] = &[
         expect_only_history_with(script, OLD_KEY)
     }),
     ("file_is_restored_behind_a_partition", file_is_restored_behind_a_partition),
-    ("lost_majority_returns_after_a_restore", lost_majority_returns_after_a_restore),
+    ("new_cluster_is_forced_behind_a_partition", new_cluster_is_forced_behind_a_partition),
+    ("restore_drill_stops_no_member", restore_drill_stops_no_member),
 ];
-
-/// The members still give up acknowledged writes here, so `--list` and the tests leave these scripts out.
-pub const KNOWN_LOSSES: &[Scenario] = &[("new_cluster_is_forced_behind_a_partition", || {
-    let force = |script: &mut Script| script.cluster.servers[0].forces_new_cluster = true;
-    let mut script = split_off(Setup::of_size(3), force);
-    script.cluster.servers[0].forces_new_cluster = false;
-    script.end_faults();
-    expect_only_history_with(script, OLD_KEY)
-})];
 
 /// Written to the older and to the newer cluster.
 const OLD_KEY: &str = "old";
@@ -60,12 +63,9 @@ fn idle(setup: Setup) -> Script {
     script
 }
 
-/// The operator takes the other members for lost. Until the two clusters meet, each serves its own history, which
-/// the clients' checks must allow. The scripts themselves check which writes remain.
+/// The operator takes the other members for lost.
 fn give_up_others(script: &mut Script) {
-    for id in [1, 2] {
-        script.damage.lose(id, LossKind::Destroyed);
-    }
+    script.damage.leave_out(&[1, 2]);
     script.wait(1);
 }
 
@@ -126,7 +126,6 @@ fn file_is_restored_behind_a_partition() -> Script {
     });
     let old = script.cluster.servers[0].with_member(|it| it.node.parents()[0]).expect("it runs");
     script.end_faults();
-    // The witness has fenced the older cluster, so even a restore without writes needs a choice.
     expect_conflict(&mut script);
     choose(&mut script, old);
     script.expect_healthy(120);
@@ -142,25 +141,48 @@ fn recovered_member_is_down() -> Script {
     expect_alone(&mut script);
     let new = cluster_id(&script, 0);
     write(&mut script, 0, NEW_KEY);
-    script.damage.allow_overlap();
     script.end_faults();
     script.suffer(Fault::PowerCut(vec![0]), 10);
     expect_all_in(&mut script, new);
     expect_only_history_with(script, NEW_KEY)
 }
 
-fn lost_majority_returns_after_a_restore() -> Script {
-    let mut script = idle(Setup { platform: Platform::Hosts, ..Setup::of_size(3) });
-    script.begin(Fault::PowerCut(vec![1, 2]));
-    script.cluster.servers[0].replace_disk(&Image::default());
-    let alone = format!("{}={}", script.cluster.servers[0].name, script.cluster.peer_url(0));
-    restore::restore_member(&script.cluster, 0, &alone).expect("the disk is empty");
-    expect_alone(&mut script);
-    let new = cluster_id(&script, 0);
+fn new_cluster_is_forced_behind_a_partition() -> Script {
+    let mut script = split_off(Setup::of_size(3), |script| {
+        let kept_revision = script.damage.durable.of(0);
+        script.damage.force_without_all_writes(0, kept_revision);
+        script.cluster.servers[0].forces_new_cluster = true;
+    });
+    script.cluster.servers[0].forces_new_cluster = false;
+    let cluster = cluster_id(&script, 0);
     write(&mut script, 0, NEW_KEY);
     script.end_faults();
-    expect_all_in(&mut script, new);
+    expect_conflict(&mut script);
+    choose(&mut script, cluster);
+    expect_all_in(&mut script, cluster);
     expect_only_history_with(script, NEW_KEY)
+}
+
+/// A restored copy runs at the first member's address, and takes a write.
+fn restore_drill_stops_no_member() -> Script {
+    let mut script =
+        split_off(Setup { platform: Platform::Hosts, ..Setup::of_size(3) }, |script| {
+            script.cluster.servers[0].replace_disk(&Image::default());
+            let alone =
+                format!("{}={}", script.cluster.servers[0].name, script.cluster.peer_url(0));
+            restore::restore_member(&script.cluster, 0, &alone).expect("the disk is empty");
+        });
+    let old = cluster_id(&script, 1);
+    write(&mut script, 0, NEW_KEY);
+    script.end_faults();
+    script.wait(20);
+    script.suffer(Fault::Kill(vec![1]), 2);
+    script.wait(20);
+    assert_eq!([1, 2].map(|id| has_key(&mut script, id, OLD_KEY)), [Some(true); 2]);
+    script.cluster.servers[0].replace_disk(&Image::default());
+    script.damage.lose(0, LossKind::Destroyed);
+    expect_all_in(&mut script, old);
+    expect_only_history_with(script, OLD_KEY)
 }
 
 fn cluster_id(script: &Script, server: MachineId) -> u64 {

@@ -45,15 +45,10 @@ pub fn names() -> impl Iterator<Item = &'static str> {
     ALL.into_iter().flatten().map(|(name, _)| *name)
 }
 
-/// Also the names of the scripts that are known to fail.
-pub fn all_names() -> impl Iterator<Item = &'static str> {
-    names().chain(meetings::KNOWN_LOSSES.iter().map(|(name, _)| *name))
-}
-
 /// # Panics
 /// If an assertion of the script fails. The panic hook reports that like any other failure.
 pub fn run(name: &str) -> Result<Ending, String> {
-    let mut all = ALL.into_iter().flatten().chain(meetings::KNOWN_LOSSES);
+    let mut all = ALL.into_iter().flatten();
     let (_, play) = all.find(|(known, _)| *known == name).expect("a known name");
     play().finish()
 }

@@ -15,6 +15,7 @@ use agent::member::Member;
 use rand::seq::SliceRandom;
 
 use self::disks::OldDisk;
+pub use self::divergence::Meeting;
 use super::{Ending, Simulation};
 use crate::faults::Fault;
 use crate::machine::clock;
@@ -59,7 +60,7 @@ enum Mistake {
     ConfirmCopy,
     /// An old disk starts while the only member with the newest writes is down.
     Fork,
-    /// A member is recovered behind a partition, and clients write to both clusters.
+    /// A member is recovered behind a partition, and the two clusters meet.
     RecoverBehindPartition,
 }
 
@@ -125,7 +126,7 @@ impl CarelessOperator {
             Mistake::StartOldDisk => self.old_disk.start(simulation),
             Mistake::ConfirmCopy => disks::confirm_copy(simulation),
             Mistake::Fork => fork::fork_history(simulation),
-            Mistake::RecoverBehindPartition => divergence::recover_behind_partition(simulation),
+            Mistake::RecoverBehindPartition => Meeting::random().play(simulation),
         }
     }
 }
