@@ -233,7 +233,7 @@ fn plan_text(description: &str, plan: &RestorePlan) -> String {
     }
     if !plan.unreached.is_empty() {
         lines.push(format!(
-            "unreachable, and may still accept writes: {}; a unit that returns with newer writes keeps them until you choose a side",
+            "unreachable: {}; if these are a quorum, they may still accept writes, and then keep them until you choose a side",
             units(&plan.unreached)
         ));
     }
@@ -346,7 +346,7 @@ mod tests {
             "replaces cluster aa",
             "9 bytes exceed",
             "rejoin: etcd/1",
-            "writes: etcd/2",
+            "unreachable: etcd/2",
         ] {
             assert!(text.contains(part), "{part}: {text}");
         }

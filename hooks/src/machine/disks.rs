@@ -15,6 +15,9 @@ use crate::model::paths::Paths;
 /// The member's subdirectory of the data directory (docs/design/formats/identity.md).
 const MEMBER: &str = "member";
 
+/// Like [`ARCHIVE_INFIX`], for the data of the member that has restored or recovered.
+const REPLACED_INFIX: &str = ".before-recovery-";
+
 /// Name of the owner marker inside an archived directory.
 const ARCHIVED_MARKER: &str = "owner";
 
@@ -88,10 +91,12 @@ pub fn newest_archive(data_dir: &Path, cluster_id: Option<&str>) -> Option<PathB
 /// The archives of `path`, with their Unix timestamps.
 fn archives_of(path: &Path) -> Vec<(u64, PathBuf)> {
     let (Some(parent), Some(name)) = (path.parent(), path.file_name()) else { return Vec::new() };
-    let prefix = format!("{}{ARCHIVE_INFIX}", name.display());
+    let prefixes =
+        [ARCHIVE_INFIX, REPLACED_INFIX].map(|infix| format!("{}{infix}", name.display()));
     let archive = |entry: fs::DirEntry| {
         let name = entry.file_name().into_string().ok()?;
-        let time_s = name.strip_prefix(&prefix)?.split('-').next()?.parse().ok()?;
+        let rest = prefixes.iter().find_map(|prefix| name.strip_prefix(prefix))?;
+        let time_s = rest.split('-').next()?.parse().ok()?;
         Some((time_s, entry.path()))
     };
     fs::read_dir(parent).into_iter().flatten().flatten().filter_map(archive).collect()

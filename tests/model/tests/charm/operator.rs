@@ -84,6 +84,7 @@ pub fn add(suite: &mut Suite<'_>) {
         actions::actions_rollback_release_is_not_undone,
         backups::restore::backups_restore_three_units_even_after_quorum_loss,
         backups::restore::backups_restore_by_time_refuses_a_store_that_lacks_the_last_backup,
+        backups::restore::backups_restore_leaves_unseen_writes_to_the_members,
         backups::restore::backups_restore_into_a_fresh_application,
         backups::encryption::backups_are_encrypted_and_restored_with_a_secret,
         backups::restore::backups_restore_that_is_killed_is_followed,

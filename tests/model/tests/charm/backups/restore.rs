@@ -11,7 +11,7 @@ use crate::actions::{confirmed, done, failed, planned};
 use crate::common::{APP, CLOSED, Etcd, Etcdctl, is_extended};
 
 /// Restores three units. Then restores again on one unit while the other two are down. Those two come back with a
-/// write that the restored cluster lacks, and keep it until the operator chooses.
+/// quorum of the replaced cluster.
 pub fn backups_restore_three_units_even_after_quorum_loss() {
     let directory = tempfile::tempdir().unwrap();
     let etcd = with_directory(71, 3, &directory, &[NO_SCHEDULE, CLOSED[0], CLOSED[1]]);
@@ -35,6 +35,8 @@ pub fn backups_restore_three_units_even_after_quorum_loss() {
     all_have(&etcd, "saved");
     assert_eq!(etcd.peer_bag(APP)["cluster-id"], restored["cluster-id"]);
     assert!(Path::new(&restored["old-data"]).is_dir());
+    let shown = &etcd.model.status().units[&unit].status.message;
+    assert!(shown.ends_with("may hold lost writes"), "{shown}");
     for unit in etcd.units() {
         assert_eq!(archives_of(&etcd, &unit, &cluster), 1, "{unit} keeps its old data");
     }
@@ -44,28 +46,44 @@ pub fn backups_restore_three_units_even_after_quorum_loss() {
     for lost in etcd.others(&unit) {
         etcd.model.kill_machine(&lost).unwrap();
     }
-    let again = confirmed(&etcd, &unit, "restore", backup).results;
+    confirmed(&etcd, &unit, "restore", backup);
     let alone = etcd.store_of(std::slice::from_ref(&unit));
     assert_eq!(alone.get("key").as_deref(), Some("saved"));
     assert!(alone.put("key", "alone") > seen, "a revision came twice");
     for lost in etcd.others(&unit) {
         etcd.model.start_machine(&lost).unwrap();
     }
+    all_have(&etcd, "alone");
+}
+
+/// The units that are down during the restore have a write that the restoring unit has never seen.
+pub fn backups_restore_leaves_unseen_writes_to_the_members() {
+    let directory = tempfile::tempdir().unwrap();
+    let etcd = with_directory(78, 3, &directory, &[NO_SCHEDULE]);
     etcd.allow_update_status();
+    etcd.store().put("key", "saved");
+    let unit = etcd.others(&etcd.juju_leader()).remove(0);
+    let (backup, lost) = (create(&etcd, &unit), etcd.others(&unit));
+    let cluster = etcd.peer_bag(APP)["cluster-id"].clone();
+    etcd.model.kill_machine(&unit).unwrap();
+    etcd.store_of(&lost).put("key", "unseen");
+    lost.iter().for_each(|lost| etcd.model.kill_machine(lost).unwrap());
+    etcd.model.start_machine(&unit).unwrap();
+    let restored = confirmed(&etcd, &unit, "restore", backup).results;
+    lost.iter().for_each(|lost| etcd.model.start_machine(lost).unwrap());
+
     etcd.settle("the returned units report the conflict", |etcd| {
         let units = etcd.model.status().units;
-        etcd.others(&unit).iter().all(|lost| units[lost].status.message.contains("diverged"))
+        lost.iter().all(|lost| units[lost].status.message.contains("diverged"))
     });
-    for lost in etcd.others(&unit) {
-        assert_eq!(
-            archives_of(&etcd, &lost, &restored["cluster-id"]),
-            0,
-            "{lost} has archived its writes"
-        );
+    for lost in &lost {
+        assert_eq!(archives_of(&etcd, lost, &cluster), 0, "{lost} has archived its writes");
     }
-    let (code, choice) = etcd.admin(&unit, &["choose", "--keep", &again["cluster-id"]]);
+    // The application follows the choice of the old side too.
+    let (code, choice) = etcd.admin(&unit, &["choose", "--keep", &cluster]);
     assert_eq!(code, Some(0), "{choice}");
-    all_have(&etcd, "alone");
+    all_have(&etcd, "unseen");
+    assert_ne!(etcd.peer_bag(APP)["cluster-id"], restored["cluster-id"]);
 }
 
 /// A new application with storage restores a removed application's backup, then scales up. A failed restore changes
@@ -144,7 +162,8 @@ pub fn backups_restore_that_is_killed_is_followed() {
     assert_eq!(value_after_kill(late, FaultKind::KillHook), "saved");
 }
 
-/// The operator restores over ssh while Juju is down. Later the only unit that is left loses its data.
+/// The operator restores over ssh while Juju is down. Later the only unit that is left loses its data, and then its
+/// database is damaged.
 pub fn backups_restore_without_a_controller_or_without_data() {
     let directory = tempfile::tempdir().unwrap();
     let etcd = with_directory(77, 2, &directory, &[NO_SCHEDULE]);
@@ -179,6 +198,20 @@ pub fn backups_restore_without_a_controller_or_without_data() {
     fs::remove_dir_all(etcd.data_dir(&unit).join("member")).unwrap();
     etcd.model.start_machine(&unit).unwrap();
     super::shows(&etcd, "blocked", "no unit has the data");
+    confirmed(&etcd, &unit, "restore", backup.clone());
+    all_have(&etcd, "saved");
+
+    etcd.store().put("key", "later");
+    etcd.model.kill_machine(&unit).unwrap();
+    for file in fs::read_dir(etcd.data_dir(&unit).join("member/snap")).unwrap().flatten() {
+        if file.path().is_file() {
+            fs::write(file.path(), [0xff; 8192]).unwrap();
+        }
+    }
+    etcd.model.start_machine(&unit).unwrap();
+    etcd.settle("the member does not start", |etcd| {
+        etcd.agent(&unit).is_some_and(|status| status["state"] != "starting")
+    });
     confirmed(&etcd, &unit, "restore", backup);
     all_have(&etcd, "saved");
 }
@@ -186,7 +219,7 @@ pub fn backups_restore_without_a_controller_or_without_data() {
 /// How many archives in the unit's data directory hold a member of `cluster`.
 fn archives_of(etcd: &Etcd, unit: &str, cluster: &str) -> usize {
     let folders = fs::read_dir(etcd.data_dir(unit)).unwrap().flatten();
-    let archives = folders.filter(|folder| folder.file_name().to_string_lossy().contains(".old-"));
+    let archives = folders.filter(|folder| folder.file_name() != "member");
     let identities =
         archives.filter_map(|archive| fs::read_to_string(archive.path().join("identity")).ok());
     identities.filter(|identity| identity.contains(&format!("\ncluster {cluster}"))).count()
