@@ -150,6 +150,22 @@ fn restores_share_a_cluster_only_when_made_from_the_same_file() {
     assert_ne!(cluster("4", None), first);
 }
 
+#[test]
+fn bump_raises_the_auth_revision_and_records_it() {
+    let place = Fixture::new();
+    place.file(&[put("a", 2, 1, 0)], None);
+    let restored = Restore { bump_revision: Some(500), ..place.restore() }.run().unwrap();
+    let store = load(&place.path("data"));
+    assert_eq!(
+        (restored.revision, store.current_revision(), store.compact_revision()),
+        (502, 502, 502)
+    );
+    assert!(store.auth().revision() >= 500);
+    let record =
+        DataDir::open(place.path("data")).unwrap().boot_record(storage::BootRecord::Restored);
+    assert_eq!(record.unwrap(), Some(store.auth().revision().to_string()));
+}
+
 /// Under the same ID, clients would see the term, the index and the revision fall.
 #[test]
 fn repeated_restore_of_a_single_member_gives_another_cluster() {

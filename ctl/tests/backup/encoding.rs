@@ -51,7 +51,7 @@ async fn exported(fixture: &Fixture, flags: &str) -> (Value, Value) {
     let member = &mut cluster.members[0];
     let (directory, url) = (member.data_dir(), member.peer_url());
     fixture.run(&format!(
-        "snapshot restore out.db --data-dir {} --name m1 --initial-cluster m1={url} \
+        "snapshot restore out.db --bump-revision 0 --data-dir {} --name m1 --initial-cluster m1={url} \
          --initial-advertise-peer-urls {url} --initial-cluster-token {}",
         directory.display(),
         member.flags_mut().token

@@ -167,11 +167,13 @@ impl Runner {
     }
 }
 
-/// The command line that restores a backup into the data directory of the single member `m1`.
+/// The command line that restores a backup into the data directory of the single member `m1`. It keeps the
+/// revisions, unless `flags` raise them.
 pub fn restore_command(member: &mut Member, flags: &str) -> String {
     let (directory, url) = (member.data_dir(), member.peer_url());
+    let bump = if flags.contains("--bump-revision") { "" } else { "--bump-revision 0" };
     format!(
-        "backup restore --from STORE {flags} --data-dir {} --name m1 --initial-cluster m1={url} \
+        "backup restore --from STORE {flags} {bump} --data-dir {} --name m1 --initial-cluster m1={url} \
          --initial-advertise-peer-urls {url} --initial-cluster-token {}",
         directory.display(),
         member.flags_mut().token

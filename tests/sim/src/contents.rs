@@ -57,6 +57,7 @@ impl Contents {
     }
 
     /// The first difference from `source`. A new cluster raises the revision and the v2 index, so they are left out.
+    /// The auth revision must rise as far as the revision.
     pub fn check_same(&self, source: &Self) -> Result<(), String> {
         compare("whether authentication is enabled", self.is_auth_enabled, source.is_auth_enabled)?;
         if let (Some(keys), Some(source_keys)) = (&self.keys, &source.keys) {
@@ -65,7 +66,8 @@ impl Contents {
         compare_maps("lease", &self.leases, &source.leases)?;
         compare_maps("user", &self.users, &source.users)?;
         compare_maps("role", &self.roles, &source.roles)?;
-        compare("the auth revision", self.auth_revision, source.auth_revision)?;
+        let skipped = self.revision.abs_diff(source.revision);
+        compare("the auth revision", self.auth_revision, source.auth_revision + skipped)?;
         compare_maps("limit", &self.limits, &source.limits)?;
         compare_maps("v2 key", &self.v2_nodes, &source.v2_nodes)?;
         compare("the alarms", &self.alarms, &source.alarms)

@@ -81,7 +81,8 @@ pub async fn a_snapshot_is_saved_without_quorum_or_login(server: Server) {
 
     let saved = admin(&server, &cluster.members[0], &format!("snapshot {file}")).await;
     assert_eq!(saved.json["bytes"], fs::metadata(&file).unwrap().len(), "{saved:?}");
-    let restored = tool(&format!("snapshot restore {file} --data-dir {file}.restored"));
+    let restored =
+        tool(&format!("snapshot restore {file} --bump-revision 0 --data-dir {file}.restored"));
     assert!(String::from_utf8_lossy(&restored.stdout).contains("revision 2"), "{restored:?}");
     let refused = admin(&server, &cluster.members[0], &format!("snapshot {file}/below")).await;
     assert!(refused.code == Some(1) && refused.stderr.contains("cannot save"), "{refused:?}");

@@ -99,7 +99,7 @@ pub async fn restored(source: &Cluster, server: &Server) -> Cluster {
 async fn restore_seed(target: &Cluster, server: &Server) {
     let line = format!("snapshot restore seed.db {}", member_flags(target));
     let run = if server.kind == Kind::Ours {
-        Run::ctl(target, &line)
+        Run::ctl(target, &format!("{line} --bump-revision 0"))
     } else {
         let etcdutl = Some(server.path.with_file_name("etcdutl")).filter(|it| it.is_file());
         Run::of(&etcdutl.or_else(etcdctl).expect("etcd comes with a tool"), target, &line)

@@ -58,7 +58,7 @@ pub async fn unapplied(ours: Server, reference: Server) {
     let bumped =
         restore(&format!("--data-dir={directory}-2 --bump-revision=5000 --mark-compacted")).await;
     assert!(bumped.contains(&format!("revision {} ", before.revision + 5000)), "{bumped}");
-    restore(&format!("--data-dir={directory}")).await;
+    restore(&format!("--data-dir={directory} --bump-revision=0")).await;
     member.start();
     serves(member).await;
     before.assert_same(&Contents::of(&member.client(), &member.client_url(), oldest).await);

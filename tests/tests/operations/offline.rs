@@ -178,7 +178,10 @@ pub async fn newer(ours: Server, reference: Server) {
         let (file, made) = (format!("{data}/member/snap/db"), format!("{data}-{version}"));
         let status = tool.says(&format!("snapshot status {file}")).await;
         assert!(status.ends_with(&format!(", {version}.0\n")), "{status}");
-        tool.says(&format!("snapshot restore {file} --skip-hash-check --data-dir {made}")).await;
+        tool.says(&format!(
+            "snapshot restore {file} --skip-hash-check --bump-revision 0 --data-dir {made}"
+        ))
+        .await;
         assert_eq!(tool.says(&format!("hashkv {made}")).await, hash);
     }
     etcd.members[0].run_as(&ours);
@@ -217,7 +220,8 @@ pub async fn the_tool_restores_and_recovers_as_etcdctl(ours: Server) {
     let named = ["--name=m", "--initial-cluster=m=http://localhost:2380"];
     for (flags, made) in [(&[][..], "default.etcd"), (&named[..], "m.etcd")] {
         let mut restore = Command::new(&tool.0);
-        restore.args(["snapshot", "restore", &file]).args(flags).current_dir(cluster.directory());
+        restore.args(["snapshot", "restore", &file, "--bump-revision=0"]).args(flags);
+        restore.current_dir(cluster.directory());
         let output = restore.output().await.unwrap();
         assert!(output.status.success(), "{output:?}");
         let made = cluster.directory().join(made);

@@ -155,9 +155,9 @@ pub async fn members_restored_one_by_one_form_a_cluster(ours: Server) {
     cluster.members[2].start();
     serves(&mut cluster.members[2]).await;
     for client in cluster.clients() {
-        assert!(all(&client, 51).await.kvs == all(&old.client(), 51).await.kvs);
+        assert!(all(&client, 1_000_000_051).await.kvs == all(&old.client(), 51).await.kvs);
     }
-    assert_eq!(put(&cluster.client(), "next", "1", 0).await, 52);
+    assert_eq!(put(&cluster.client(), "next", "1", 0).await, 1_000_000_052);
     let members = cluster.client().member_list(pb::MemberListRequest::default()).await.unwrap();
     assert_eq!(members.members.len(), 3);
 }

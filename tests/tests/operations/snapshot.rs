@@ -83,12 +83,12 @@ pub(super) fn write(cluster: &Cluster, name: &str, saved: &[u8]) -> String {
     path.to_str().unwrap().to_owned()
 }
 
-/// Restores a snapshot with the server's own tool and starts the server on the result.
+/// Restores a snapshot with the server's own tool, keeping its revisions, and starts the server on the result.
 pub(super) async fn restored(reference: &Server, file: &str) -> Cluster {
     let mut cluster = Cluster::prepare(reference, ClusterConfig::of(1));
     let member = &mut cluster.members[0];
     let (peer, directory) = (member.peer_url(), member.data_dir());
-    let args = [
+    let mut args = vec![
         "snapshot".to_owned(),
         "restore".to_owned(),
         file.to_owned(),
@@ -97,7 +97,10 @@ pub(super) async fn restored(reference: &Server, file: &str) -> Cluster {
         format!("--initial-cluster={}={peer}", member.name()),
         format!("--initial-advertise-peer-urls={peer}"),
     ];
-    said(&tool_of(reference), &args.each_ref().map(String::as_str)).await;
+    if reference.kind == Kind::Ours {
+        args.push("--bump-revision=0".to_owned());
+    }
+    said(&tool_of(reference), &Vec::from_iter(args.iter().map(String::as_str))).await;
     member.start();
     serves(member).await;
     cluster

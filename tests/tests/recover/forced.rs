@@ -36,7 +36,8 @@ pub async fn force_new_cluster_restarts_the_survivor_alone(server: Server) {
     let client = cluster.members[survivor].client();
     let now = client.status(pb::Empty {}).await.unwrap().header.unwrap();
     assert_eq!((now.cluster_id, now.member_id), (before.cluster_id, before.member_id));
-    assert_eq!(now.revision, before.revision);
+    let skipped = if server.kind == Kind::Ours { 1_000_000_000 } else { 0 };
+    assert_eq!(now.revision, before.revision + skipped);
     let listed = client.member_list(pb::MemberListRequest { linearizable: true }).await.unwrap();
     let [member] = &listed.members[..] else { panic!("{listed:?}") };
     let own = &cluster.members[survivor];
@@ -44,11 +45,14 @@ pub async fn force_new_cluster_restarts_the_survivor_alone(server: Server) {
     assert_eq!((&member.peer_urls, member.is_learner), (&vec![own.peer_url()], false));
     assert_eq!(values(&client).await.len(), 20);
     writes(own, "on").await;
-    // The survivor's history is unchanged.
+    // Only etcd keeps the history, although the lost members may have continued it.
     let old =
         pb::RangeRequest { key: "k/03".into(), revision: before.revision, ..Default::default() };
-    assert_eq!(client.range(old).await.unwrap().kvs.len(), 1);
-    if server.kind == Kind::Ours {
+    let old = client.range(old).await;
+    if server.kind == Kind::Etcd {
+        assert_eq!(old.unwrap().kvs.len(), 1);
+    } else {
+        assert!(old.unwrap_err().message().contains("compacted"));
         // Later restarts keep the member's identity, with or without the flag.
         for is_forced in [true, false] {
             cluster.members[survivor].kill();
@@ -59,6 +63,8 @@ pub async fn force_new_cluster_restarts_the_survivor_alone(server: Server) {
             cluster.members[survivor].ready().await;
         }
         assert_eq!(values(&client).await.len(), 20);
+        let later = client.status(pb::Empty {}).await.unwrap().header.unwrap();
+        assert!(later.revision < now.revision + skipped, "only the first start jumps");
     }
 }
 

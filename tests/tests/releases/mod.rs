@@ -33,7 +33,7 @@ async fn restore_into(member: &mut Member, restore: &mut Command) {
     restore.arg("--data-dir").arg(member.data_dir()).args(["--name", member.name()]);
     restore.args(["--initial-advertise-peer-urls", &member.peer_url()]);
     let flags = member.flags_mut();
-    restore.args(["--initial-cluster", &flags.initial_cluster]);
+    restore.args(["--initial-cluster", &flags.initial_cluster, "--bump-revision=0"]);
     output(restore.args(["--initial-cluster-token", &flags.token]));
     member.start();
     member.ready().await;

@@ -86,6 +86,6 @@ fn parameters(config: &Config, file: &Path) -> anyhow::Result<Restore> {
         wal_dir: config.wal_dir.clone(),
         initial_members,
         skip_hash_check: false,
-        bump_revision: None,
+        bump_revision: Some(raft::REVISIONS_SKIPPED.unsigned_abs()),
     })
 }

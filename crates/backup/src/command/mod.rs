@@ -1,4 +1,4 @@
-//! The `snapshot restore` and `snapshot status` commands, with etcdutl's flags and defaults. A binary offers them by
+//! The `snapshot restore` and `snapshot status` commands, with etcdutl's flags. A binary offers them by
 //! including [`Snapshot`] among its subcommands.
 
 pub(crate) mod print;
@@ -9,6 +9,7 @@ use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
 use json_types::quoratectl::RestoreWarnings;
+use raft::REVISIONS_SKIPPED;
 
 use crate::format::status::Status;
 use crate::restore::error::RestoreError;
@@ -65,10 +66,10 @@ pub struct MemberFlags {
         default_value_t = false, hide_default_value = true, value_name = "bool",
         hide_possible_values = true, value_parser = switch)]
     skip_hash_check: bool,
-    /// Increase the revision by this amount, so that clients never see it go back; requires --mark-compacted
-    #[arg(long, value_name = "number", default_value_t = 0, value_parser = integer::<u64>)]
-    bump_revision: u64,
-    /// Mark the new revision as compacted, so that watchers resynchronize; requires --bump-revision
+    /// How far to raise the revision, by default 1000000000, so that clients never see it go back; 0 keeps revisions and history, as etcdutl does; any other value requires --mark-compacted
+    #[arg(long, value_name = "number", value_parser = integer::<u64>)]
+    bump_revision: Option<u64>,
+    /// Mark the new revision as compacted, so that watchers resynchronize; implied without --bump-revision
     #[arg(long, num_args = 0..=1, require_equals = true, default_missing_value = "true",
         default_value_t = false, hide_default_value = true, value_name = "bool",
         hide_possible_values = true, value_parser = switch)]
@@ -131,9 +132,11 @@ impl MemberFlags {
     /// # Errors
     /// When the flags are malformed or contradict each other.
     pub fn restore(&self, file: PathBuf) -> Result<Restore, RestoreError> {
-        if self.mark_compacted != (self.bump_revision > 0) {
+        if self.bump_revision.is_some_and(|bump| self.mark_compacted != (bump > 0)) {
             return Err(RestoreError::UnpairedBumpFlags);
         }
+        // Not from the clock: members that are restored separately must get the same data.
+        let bump = self.bump_revision.unwrap_or(REVISIONS_SKIPPED.unsigned_abs());
         let initial_members = InitialCluster::parse(
             &self.name,
             &self.initial_cluster,
@@ -146,7 +149,7 @@ impl MemberFlags {
             wal_dir: given(&self.wal_dir),
             initial_members,
             skip_hash_check: self.skip_hash_check,
-            bump_revision: Some(self.bump_revision).filter(|bump| *bump > 0),
+            bump_revision: (bump > 0).then_some(bump),
         })
     }
 
@@ -206,5 +209,18 @@ mod tests {
         let restore = flags.restore("s.db".into()).unwrap();
         assert_eq!((restore.data_dir, restore.wal_dir), (PathBuf::from("m1.etcd"), None));
         assert_eq!(flags.warnings(), ["--data-dir is empty; using m1.etcd"]);
+    }
+
+    #[test]
+    fn the_revision_is_raised_unless_the_bump_is_zero() {
+        let bump = |flags: &str| {
+            let line = Line::try_parse_from(format!("x {flags}").split_whitespace()).unwrap();
+            line.member.restore("s.db".into()).map(|restore| restore.bump_revision).ok()
+        };
+        assert_eq!(bump(""), Some(Some(1_000_000_000)));
+        assert_eq!(bump("--mark-compacted"), Some(Some(1_000_000_000)));
+        assert_eq!(bump("--bump-revision=7 --mark-compacted"), Some(Some(7)));
+        assert_eq!(bump("--bump-revision=0"), Some(None));
+        assert_eq!(bump("--bump-revision=0 --mark-compacted"), None);
     }
 }

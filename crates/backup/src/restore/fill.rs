@@ -26,8 +26,6 @@ pub(crate) struct InitialState<'a> {
     pub membership: &'a dyn Fn(i64) -> Bytes,
     /// The members' names and client URLs.
     pub members: &'a [MemberAttributes],
-    /// Amount to add to the backup's revision. All earlier revisions are then marked as compacted.
-    pub bump: Option<u64>,
     /// Whether to copy the backup's active alarms.
     pub has_alarms: bool,
 }
@@ -36,6 +34,8 @@ pub(crate) struct InitialState<'a> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct FillSummary {
     pub rows: u64,
+    /// The size of the rows before compression.
+    pub bytes: u64,
     pub revision: i64,
 }
 
@@ -66,25 +66,20 @@ pub(crate) fn fill(
     initial_state.members.iter().try_for_each(|member| database.member(member))?;
 
     let written = write_rows(source, &mut database)?;
-    let mut compacted = source.compacted;
+    let compacted = source.compacted;
     // Compaction may have left nothing of the newest revisions.
-    let mut current = written.revision.max(compacted.unwrap_or(FIRST_REVISION));
+    let current = written.revision.max(compacted.unwrap_or(FIRST_REVISION));
     if let Some(point) = source.point.filter(|point| point.revision != current) {
         return Err(RestoreError::RevisionNotFound { wanted: point.revision, found: current });
     }
     let membership = (initial_state.membership)(current);
-    if let Some(bump) = initial_state.bump {
-        let bumped = i64::try_from(bump).ok().and_then(|bump| current.checked_add(bump));
-        current = bumped.ok_or(RestoreError::Bump { bump, revision: current })?;
-        compacted = Some(current);
-    }
     database.finish(&DatabaseMetadata {
         position: initial_state.position,
         membership,
         compacted,
         current,
     })?;
-    Ok(FillSummary { rows: written.rows, revision: current })
+    Ok(FillSummary { revision: current, ..written })
 }
 
 fn write_rows(
@@ -137,10 +132,11 @@ fn write_batches(
     batches: Receiver<Batch>,
     database: &mut DatabaseBuilder,
 ) -> Result<FillSummary, BackendError> {
-    let mut filled = FillSummary { rows: 0, revision: FIRST_REVISION };
+    let mut filled = FillSummary { rows: 0, bytes: 0, revision: FIRST_REVISION };
     for batch in batches {
         database.rows(&batch.rows)?;
         filled.rows += batch.rows.len() as u64;
+        filled.bytes += batch.rows.iter().map(|row| row.record.len() as u64).sum::<u64>();
         filled.revision = filled.revision.max(batch.revision);
     }
     Ok(filled)

@@ -20,7 +20,7 @@ use json_types::quoratectl::EtcdLogEnd;
 use lineage::{End, Mark, Record, change_count};
 use linux::files::is_system_entry;
 use raft::{RestoredMember, restored_cluster_id, restored_membership, restored_position};
-use storage::{ArchivedMember, Backend, StagedDir};
+use storage::{ArchivedMember, Backend, BootRecord, StagedDir};
 use store::{MemberAttributes, MemberId};
 
 use self::error::RestoreError;
@@ -50,8 +50,9 @@ pub struct Restore {
     pub initial_members: InitialCluster,
     /// Accept the file even if its checksum is wrong or missing.
     pub skip_hash_check: bool,
-    /// Raise the revision by this amount and mark all earlier revisions as compacted, so that watchers notice and
-    /// reload.
+    /// Begin a new history: raise the revision, the v2 index and the auth revision by this amount, and mark all earlier
+    /// revisions as compacted, so that watchers notice and reload. `None` continues the backup's history, or leaves
+    /// the jump to the caller.
     pub bump_revision: Option<u64>,
 }
 
@@ -66,6 +67,10 @@ pub struct Restored {
     pub revision: i64,
     /// The number of key versions restored.
     pub rows: u64,
+    /// About what the data counts against the quota.
+    pub bytes: u64,
+    /// Whether v3 authentication is enabled.
+    pub has_auth: bool,
     /// Leases of restored keys that no backup lists; they got [`crate::UNKNOWN_LEASE_TTL_S`].
     pub unknown_leases: Vec<i64>,
     /// The restored v2 data.
@@ -201,7 +206,7 @@ impl Restore {
             let end = Mark { revision, change, position: None };
             source.record.descendant(source.cluster_id.0, End { last: end, committed: end })
         };
-        plan.warnings.extend(plan.source.v2.finish(self.bump_revision));
+        plan.warnings.extend(plan.source.v2.finish());
         let members = &self.initial_members.members;
         // A single member has no peer that could confirm its incarnation, so record the incarnation now.
         let incarnation = if members.len() == 1 { Some(staged.incarnation()?) } else { None };
@@ -222,10 +227,10 @@ impl Restore {
                 restored_membership(&restored, restored_position(), record(revision))
             },
             members: &names.collect::<Vec<_>>(),
-            bump: self.bump_revision,
             has_alarms: false,
         };
         let filled = plan.fill(&staged, &initial_state)?;
+        let revision = self.raise_revision(&staged, filled.revision)?;
 
         let ids: Vec<MemberId> = members.iter().map(|member| member.id).collect();
         if let Some(incarnation) = incarnation {
@@ -233,6 +238,10 @@ impl Restore {
         }
         let cluster = restored_cluster_id(&ids, &plan.origin);
         staged.identify(cluster, self.initial_members.own, self.wal_dir.as_deref())?;
+        if self.bump_revision.is_some() {
+            let stored = Backend::look(&staged.database_directory())?.unwrap_or_default();
+            staged.set_boot_record(BootRecord::Restored, &stored.auth_revision.to_string())?;
+        }
         staged.put_in_place()?;
         let member = self.initial_members.own;
         let etcd_log = plan.etcd.as_ref().map(|(etcd, _)| {
@@ -243,8 +252,10 @@ impl Restore {
         Ok(Restored {
             cluster,
             member,
-            revision: filled.revision,
+            revision,
             rows: filled.rows,
+            has_auth: plan.source.auth.is_enabled,
+            bytes: filled.bytes + plan.source.v2.tree.bytes_in_use(),
             unknown_leases,
             v2: V2Summary::of(&plan.source.v2.tree),
             warnings: plan.warnings,
@@ -252,10 +263,22 @@ impl Restore {
         })
     }
 
+    /// Bumps the database of `staged`, which ends at `revision`, and returns its first revision.
+    fn raise_revision(&self, staged: &StagedDir, revision: i64) -> Result<i64, RestoreError> {
+        let Some(bump) = self.bump_revision else { return Ok(revision) };
+        let raised = revision.checked_add_unsigned(bump);
+        let raised = raised.ok_or(RestoreError::Bump { bump, revision })?;
+        Backend::raise_revision(&staged.database_directory(), raised)?;
+        Ok(raised)
+    }
+
     /// The restore inputs that go into the cluster ID: checksum, revision bump and point in time.
     fn origin(&self, sum: &[u8], point: Option<&PointInTime>) -> Vec<u8> {
         let point = point.map(|it| [it.id.to_be_bytes(), it.revision.to_be_bytes()].concat());
-        [sum, &self.bump_revision.unwrap_or(0).to_be_bytes(), &point.unwrap_or_default()].concat()
+        let bump = self.bump_revision.unwrap_or(0).to_be_bytes();
+        // Release 0.6 keeps the auth revision in a bump, so a member that it has restored has other data.
+        let raises_auth = if self.bump_revision.is_some() { &b"auth"[..] } else { &[] };
+        [sum, &bump, &point.unwrap_or_default(), raises_auth].concat()
     }
 }
 

@@ -8,7 +8,6 @@ use storage::StagedDir;
 use crate::etcd_dir::{EtcdData, EtcdDirError, lock_shared};
 use crate::format::source::Source;
 use crate::format::v2::V2Gap;
-use crate::restore::database_copy;
 use crate::restore::error::RestoreError;
 use crate::restore::fill::{FillSummary, InitialState, fill};
 
@@ -88,23 +87,11 @@ impl Plan<'_> {
         let Some((etcd, _)) = self.etcd.as_ref().filter(|(etcd, _)| etcd.pending() > 0) else {
             return fill(&self.source, &directory, initial_state);
         };
-        // etcd applied the pending entries with its alarms active, and at its own revisions.
-        let as_in_etcd = InitialState { bump: None, has_alarms: true, ..*initial_state };
-        let replay = |directory: &Path| {
-            let rows = fill(&self.source, directory, &as_in_etcd)?.rows;
-            let replayed =
-                etcd.replay(directory).map_err(|it| RestoreError::EtcdFiles(Box::new(it)))?;
-            Ok::<_, RestoreError>(FillSummary {
-                rows: rows + replayed.rows,
-                revision: replayed.revision,
-            })
-        };
-        if initial_state.bump.is_none() {
-            return replay(&directory);
-        }
-        let scratch = staged.make_scratch_directory()?;
-        replay(&scratch.join("replayed"))?;
-        let file = database_copy::directory_to_backup(&scratch.join("replayed"), &scratch, None)?;
-        fill(&Source::open(&file, None)?, &directory, initial_state)
+        // etcd applied the pending entries with its alarms active.
+        let as_in_etcd = InitialState { has_alarms: true, ..*initial_state };
+        let FillSummary { rows, bytes, .. } = fill(&self.source, &directory, &as_in_etcd)?;
+        let replayed =
+            etcd.replay(&directory).map_err(|it| RestoreError::EtcdFiles(Box::new(it)))?;
+        Ok(FillSummary { rows: rows + replayed.rows, bytes, revision: replayed.revision })
     }
 }

@@ -25,6 +25,7 @@ use super::names::{
     DATABASE, ETCD_ARCHIVE_PREFIX, IDENTITY, JOURNAL, LOCK, LOG, MEMBER, UNFINISHED,
     is_etcd_archive, is_harmless,
 };
+use super::state::BootRecord;
 use super::switch::{MemberLock, Switch};
 use super::{layout, log_location, marker, mounts, sealed};
 
@@ -121,6 +122,14 @@ impl StagedDir {
             log_location::settle(&directory.log_directory(), root, &identity)?;
         }
         Ok(identity)
+    }
+
+    /// Writes a boot record that takes effect together with the directory. Call it after [`Self::identify`].
+    ///
+    /// # Errors
+    /// On an I/O error.
+    pub fn set_boot_record(&self, record: BootRecord, line: &str) -> Result<(), DataDirError> {
+        self.directory().set_boot_record(record, Some(line))
     }
 
     /// Durably activates the directory.

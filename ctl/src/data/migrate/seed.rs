@@ -46,8 +46,8 @@ pub async fn prepare(
     }
     let Some(restore) = restore else {
         return say(&format!(
-            "if you have not yet, restore {shown} for each member with `quoratectl snapshot restore` (for \
-             etcd: `etcdutl snapshot restore`), then start the target"
+            "if you have not yet, restore {shown} for each member with `quoratectl snapshot restore \
+             --bump-revision 0` (for etcd: `etcdutl snapshot restore`), then start the target"
         ));
     };
     let directory = restore.data_dir.display().to_string();

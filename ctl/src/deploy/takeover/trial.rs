@@ -17,7 +17,7 @@ const COPY: &str = "copy";
 /// `receive_copy` of `in_pod.sh` creates the file.
 const RESTORE_COPY: &str = r#"cd /bitnami/etcd
 until [ -e copy.db ]; do sleep 1; done
-quorate snapshot restore copy.db --data-dir=data --name="$ETCD_NAME" \
+quorate snapshot restore copy.db --data-dir=data --bump-revision=0 --name="$ETCD_NAME" \
     --initial-cluster="$ETCD_NAME=http://localhost:2380" && rm copy.db"#;
 
 pub async fn run(workload: &Workload, image: &Image) -> Result<(), Failure> {

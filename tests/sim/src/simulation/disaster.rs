@@ -276,9 +276,8 @@ fn force_new_cluster(simulation: &mut Simulation) -> Result<(), String> {
     }
     simulation.run_for(seconds_between(0.2, 8.0));
     let on_disk = simulation.state.newest_on_disk(survivor, cluster_id);
-    if on_disk.index < simulation.state.newest(cluster_id).index {
-        simulation.damage.force_without_all_writes(survivor, on_disk.revision);
-    }
+    // Even with all writes, the jump of revisions begins another history.
+    simulation.damage.force_without_all_writes(survivor, on_disk.revision);
     let stops: [fn(&mut Server); 3] = [Server::terminate, Server::kill, Server::cut_power];
     let server = &mut simulation.cluster.servers[survivor];
     server.forces_new_cluster = true;

@@ -40,6 +40,17 @@ impl AppliedEntries {
         self.shared_states.entry(index).or_insert(Fork { revision, since: clock::now() });
     }
 
+    /// The jump of revisions after `--force-new-cluster` keeps the cluster ID, so it counts as a fork at its index.
+    pub fn note_forced_state(&mut self, index: u64, revision: i64) {
+        let Some((last_index, last)) = self.shared_states.range(..index).next_back() else {
+            return;
+        };
+        let is_new = *last_index > 0 && !self.shared_states.contains_key(&index);
+        if is_new && revision - last.revision > raft::REVISIONS_SKIPPED / 2 {
+            self.note_conflict(index);
+        }
+    }
+
     pub fn note_conflict(&mut self, index: u64) {
         self.conflict = Some(self.conflict.map_or(index, |earlier| earlier.min(index)));
     }

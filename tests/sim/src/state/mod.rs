@@ -153,6 +153,9 @@ impl StateChecker {
         for (index, entry) in replica.log.take_digests(index) {
             applied.note_entry(index, entry);
         }
+        if server.forces_new_cluster {
+            applied.note_forced_state(index, member.store.current_revision());
+        }
         applied.note_state(index, member.store.current_revision());
     }
 
@@ -165,11 +168,6 @@ impl StateChecker {
             trace::count_many(format!("rule {rule}"), count);
         }
         Ok(())
-    }
-
-    /// The highest index that any member of the cluster has applied.
-    pub fn newest(&self, cluster_id: u64) -> Progress {
-        self.histories.get(&cluster_id).and_then(ClusterHistory::newest).unwrap_or_default()
     }
 
     /// The newest committed entry of the cluster in the synced log of `server`, whether or not that member knows it to

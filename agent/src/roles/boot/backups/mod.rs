@@ -112,6 +112,8 @@ impl BackupStore {
             format!("--initial-cluster={list}"),
             format!("--initial-cluster-token={token}"),
             format!("--initial-advertise-peer-urls={peer_urls}"),
+            // The member raises the revision itself, above those that the witness and the store record.
+            "--bump-revision=0".to_owned(),
         ]);
         let report = output(command.args(flags).args(["-w", "json", "--data-dir"]).arg(data_dir))?;
         tracing::warn!(report = String::from_utf8_lossy(&report).trim(), "restored a backup");

@@ -69,9 +69,8 @@ impl V2State {
         events.try_for_each(|event| self.tree.load_event(&event))
     }
 
-    /// Prepares the tree for a new cluster and returns a warning about missing data. `bump` raises the index, as it
-    /// raises the v3 revision.
-    pub fn finish(&mut self, bump: Option<u64>) -> Option<String> {
+    /// Prepares the tree for a new cluster and returns a warning about missing data.
+    pub fn finish(&mut self) -> Option<String> {
         let index = self.tree.index();
         let mut warning = self.gap.map(|gap| {
             let cause = match gap {
@@ -88,9 +87,6 @@ impl V2State {
             warning.get_or_insert_default().push_str(
                 "; v2 authentication stays on: get a password with quorate admin reset-password --v2",
             );
-        }
-        if let Some(raised) = bump.and_then(|bump| index.after_skipping(bump)) {
-            self.tree.restart_history(raised);
         }
         warning
     }

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use raft::FrozenState;
 use storage::{Backend, BackendOptions, DatabaseBuilder, DatabaseMetadata};
 use store::v2::auth_paths::{ENABLED, ROLES, place};
-use store::v2::{Index, New, Path, Request, Tree, UnixNanos, Write};
+use store::v2::{New, Path, Request, Tree, UnixNanos, Write};
 
 use super::*;
 use crate::format::read::BackupFile;
@@ -59,8 +59,7 @@ fn snapshot_and_changes_rebuild_the_tree() {
     assert!(!snapshot(&tree, other_history).0.is_delta);
     assert!(V2State::default().apply(Some(changes)).is_err(), "a delta without its base");
 
-    assert_eq!(state.finish(Some(500)), None);
-    assert_eq!(state.tree.index(), Index(tree.index().0 + 500));
+    assert_eq!(state.finish(), None);
 }
 
 #[test]
@@ -77,7 +76,7 @@ fn protected_data_is_withheld_and_the_restored_api_stays_closed() {
 
     state.apply(Some(changes)).expect("intact");
     state.apply(None).expect("intact");
-    let warning = state.finish(None).expect("a warning");
+    let warning = state.finish().expect("a warning");
     assert!(warning.contains("earlier backup") && warning.contains("reset-password"), "{warning}");
     assert_eq!(V2Summary::of(&state.tree), V2Summary { keys: 1, users: 0, has_auth: true });
     assert!(!state.tree.contains(&place(&[ROLES, "guest"])));

@@ -110,7 +110,7 @@ impl EtcdDir {
         {
             return Err(RestoreError::from(shortage).into());
         }
-        data.warnings.extend(data.v2.finish(None));
+        data.warnings.extend(data.v2.finish());
         let version = database.storage_version()?.or(database.cluster_version()?);
         let members =
             restored.unwrap_or_else(|| vec![StoredMember { id: data.log.member, ..own.clone() }]);
@@ -204,7 +204,6 @@ impl EtcdDir {
             position,
             membership: &|_| restored_membership(&members, position, lineage::Record::default()),
             members: &attributes,
-            bump: None,
             // Replay needs the alarms, because they were active when etcd applied the pending entries.
             has_alarms: replayed > 0,
         };

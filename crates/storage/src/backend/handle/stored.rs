@@ -88,7 +88,7 @@ impl Backend {
 
     /// Bumps the revision of a database that no process uses, and compacts all history before it. A client that
     /// resumes from an earlier revision, even one that this database never had, gets a compaction error. The v2
-    /// index rises by the same amount, and the v2 events are discarded.
+    /// index and the auth revision rise by the same amount, so the v2 events are discarded and earlier tokens are refused.
     ///
     /// # Errors
     /// When it cannot be written, or its revision is above `revision`.
@@ -107,6 +107,7 @@ impl Backend {
         schema::set_meta(&connection, schema::META_CURRENT, revision).map_err(at)?;
         schema::set_meta(&connection, schema::META_COMPACTED, revision).map_err(at)?;
         v2::skip_indexes(&connection, revision.abs_diff(current)).map_err(at)?;
+        auth::skip_revisions(&connection, revision.abs_diff(current)).map_err(at)?;
         connection.commit().map_err(at)?;
         connection.close().map_err(at)
     }
@@ -167,6 +168,7 @@ mod tests {
         let raised = open(&copy);
         let store = raised.load(Options::default()).unwrap();
         assert_eq!((store.current_revision(), store.compact_revision()), (1_000, 1_000));
+        assert_eq!(store.auth().revision(), found.auth_revision + 997);
         assert_eq!((store.keys_total(), scan(&raised, 0, i64::MAX)), (2, vec![2, 3]));
     }
 }

@@ -12,6 +12,12 @@ use super::table::Table;
 use super::tables::Tables;
 use crate::backend::error::damaged;
 
+/// The auth revision of a database that records none.
+const FIRST_REVISION: u64 = 1;
+
+/// No jump raises the auth revision above this, so that it stays exact in the JSON of a token.
+const SKIPPED_REVISION_MAX: u64 = 1 << 52;
+
 /// Writes an auth change. Tokens are not stored.
 pub(crate) fn write(connection: &Tables, change: &AuthChange) -> rusqlite::Result<()> {
     match change {
@@ -35,6 +41,14 @@ pub(crate) fn set_enabled(connection: &Tables, enabled: bool) -> rusqlite::Resul
 
 pub(crate) fn set_revision(connection: &Tables, revision: u64) -> rusqlite::Result<()> {
     set_meta(connection, META_AUTH_REVISION, revision.cast_signed())
+}
+
+/// Raises the auth revision for a cluster that skips `revisions` v3 revisions. Clients may hold tokens with the auth
+/// revisions of lost changes, and such a token would stay valid through the next changes.
+pub(crate) fn skip_revisions(connection: &Tables, revisions: u64) -> rusqlite::Result<()> {
+    let current = standing(connection)?.1.unwrap_or(FIRST_REVISION);
+    let raised = current.saturating_add(revisions).min(SKIPPED_REVISION_MAX);
+    if raised > current { set_revision(connection, raised) } else { Ok(()) }
 }
 
 /// Whether authentication is enabled, and the auth revision; as in a new store when never set.

@@ -148,6 +148,7 @@ impl Remote {
         .await?;
         let restore = Command::unprivileged(&["quoratectl", "snapshot", "restore"])
             .args(&[&format!("{member}/snap/db"), "--skip-hash-check", "--data-dir", IMPORTED])
+            .args(&["--bump-revision=0"])
             .args(&[format!("--name={name}"), format!("--initial-cluster={name}={url}")])
             .args(&[format!("--initial-advertise-peer-urls={url}")])
             .variable(FORMAT_VARIABLE, "json");
