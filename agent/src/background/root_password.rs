@@ -46,6 +46,10 @@ async fn check(
     password: &RootPassword,
     compared: &mut Compared,
 ) -> anyhow::Result<()> {
+    // The start may be about to set the password.
+    if member.is_awaiting_authentication() {
+        return Ok(());
+    }
     let Some(hash) = root_hash(member) else { return Ok(()) };
     let password = password.clone();
     let secret = match spawn_blocking(move || password.reread()).await? {

@@ -17,7 +17,7 @@ use crate::member::model::peer_request::PeerRequest;
 use crate::member::model::version;
 use crate::member::status::report::Report;
 use crate::member::{Member, SharedComponents};
-use crate::services::lease;
+use crate::services::{after_restore, lease};
 
 /// The agent's implementation of the raft hooks.
 pub struct AgentHooks {
@@ -192,6 +192,10 @@ impl Hooks for AgentHooks {
                     let member = self.member.get().and_then(Weak::upgrade).ok_or(Error::Stopped)?;
                     member.last_backup.receive(&payload, now())?;
                     Ok(member.last_backup.encode(now()))
+                }
+                PeerRequest::AfterRestore => {
+                    let member = self.member.get().and_then(Weak::upgrade).ok_or(Error::Stopped)?;
+                    Ok(after_restore::answer(&member))
                 }
                 PeerRequest::RenewLeases => {
                     let member = self.member.get().and_then(Weak::upgrade);

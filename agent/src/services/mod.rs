@@ -3,6 +3,7 @@
 //! A service decodes the request, checks permissions, and either reads the store or proposes a command.
 //! Nothing here runs without a request.
 
+pub mod after_restore;
 pub mod auth;
 pub mod cluster;
 pub mod concurrency;

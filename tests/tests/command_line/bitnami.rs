@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use http::{Method, StatusCode};
 use quorate_tests::{
-    Cluster, ClusterConfig, Member, Page, Port, Server, Suite, WebRequest, cases, eventually,
-    fetch, pb,
+    Cluster, ClusterConfig, Member, Page, Port, Process, Server, Suite, WebRequest, cases,
+    eventually, fetch, pb,
 };
 use serde_json::{Value, json};
 
@@ -18,7 +18,8 @@ pub fn add(suite: &mut Suite) {
         suite.on_ours(None),
         root_password_protects_the_first_request_and_is_set_once,
         member_that_cannot_enable_authentication_serves_nobody,
-        initial_snapshot_fills_only_an_empty_directory
+        initial_snapshot_fills_only_an_empty_directory,
+        restored_cluster_has_the_present_password_and_a_recovered_one_keeps_its_own
     );
 }
 
@@ -115,7 +116,7 @@ async fn initial_snapshot_fills_only_an_empty_directory(server: Server) {
 
     fs::write(source.directory().join("db"), snapshot).unwrap();
     // Each start writes one more revision, which a second restore would discard.
-    for revision in ["3", "4"] {
+    for revision in ["1000000003", "1000000004"] {
         member.start();
         rejects_anonymous_clients(member).await;
         let token = log_in(member, PASSWORD).await;
@@ -127,4 +128,80 @@ async fn initial_snapshot_fills_only_an_empty_directory(server: Server) {
     }
     let audited = fs::read_to_string(audit_log).unwrap();
     assert_eq!(audited.matches("ClusterRestored").count(), 1, "{audited}");
+}
+
+/// The snapshot of a cluster whose root has the password `retired`.
+async fn snapshot_with_password(server: &Server) -> Vec<u8> {
+    let mut source = Cluster::prepare(server, ClusterConfig::of(1).flag("--bcrypt-cost=4"));
+    let (file, member) = (source.directory().join("saved.db"), &mut source.members[0]);
+    member.set_env("ETCD_ROOT_PASSWORD", "retired");
+    member.start();
+    log_in(member, "retired").await;
+    let mut save = Process::command(&server.path.with_file_name("quoratectl"));
+    save.args(["--endpoints", &member.client_url(), "--user=root:retired", "snapshot", "save"]);
+    let output = save.arg(&file).output().unwrap();
+    assert!(output.status.success(), "{output:?}");
+    fs::read(file).unwrap()
+}
+
+/// Three self-healing members, of which the first has restored `snapshot` and was killed before it served.
+async fn restored_and_killed(server: &Server, snapshot: &[u8]) -> Cluster {
+    let flags = ["--bcrypt-cost=4", "--self-healing", "--agent-time-scale=0.1"];
+    let config = flags.into_iter().fold(ClusterConfig::of(3), |config, flag| config.flag(flag));
+    let mut cluster = Cluster::prepare(server, config);
+    let file = cluster.directory().join("restore.db");
+    fs::write(&file, snapshot).unwrap();
+    cluster.members[0].flags_mut().extra.push(format!("--restore-file={}", file.display()));
+    cluster.members[0].set_env("QUORATE_FAILPOINT", "recovery:replaced");
+    for member in &mut cluster.members {
+        member.set_env("ETCD_ROOT_PASSWORD", PASSWORD);
+        member.start();
+    }
+    cluster.members[0].exits_within(LIMIT).await;
+    cluster.members[0].set_env("QUORATE_FAILPOINT", "");
+    cluster
+}
+
+/// Checks the first response that a starting member gives to the retired password.
+async fn rejects_the_retired_password(member: &Member) {
+    let login = json!({"name": "root", "password": "retired"});
+    eventually("the login is decided", async || {
+        let page = post(member, "/v3/auth/authenticate", None, login.clone()).await;
+        assert_ne!(page.status, StatusCode::OK, "{page:?}");
+        page.body.contains("authentication failed").then_some(())
+    })
+    .await;
+    log_in(member, PASSWORD).await;
+}
+
+async fn restored_cluster_has_the_present_password_and_a_recovered_one_keeps_its_own(
+    server: Server,
+) {
+    let snapshot = snapshot_with_password(&server).await;
+    let mut single = Cluster::prepare(&server, ClusterConfig::of(1).flag("--bcrypt-cost=4"));
+    let directory = single.directory().to_owned();
+    fs::write(directory.join("db"), &snapshot).unwrap();
+    let member = &mut single.members[0];
+    member.set_env("ETCD_START_FROM_SNAPSHOT", "yes");
+    member.set_env("ETCD_INIT_SNAPSHOTS_DIR", directory.to_str().unwrap());
+    member.set_env("ETCD_INIT_SNAPSHOT_FILENAME", "db");
+    member.set_env("ETCD_ROOT_PASSWORD", PASSWORD);
+    member.start();
+    rejects_the_retired_password(member).await;
+
+    let mut cluster = restored_and_killed(&server, &snapshot).await;
+    cluster.members[0].start();
+    futures::future::join_all(cluster.members.iter().map(rejects_the_retired_password)).await;
+
+    let token = log_in(&cluster.members[0], PASSWORD).await;
+    let change = json!({"name": "root", "password": "changed"});
+    let page = post(&cluster.members[0], "/v3/auth/user/changepw", Some(&token), change).await;
+    assert_eq!(page.status, StatusCode::OK, "{page:?}");
+    cluster.members.iter_mut().for_each(Member::kill);
+    let mut recover = Process::command(&server.path);
+    recover.args(["recover", "--yes", "--data-dir"]).arg(cluster.members[0].data_dir());
+    let output = recover.output().unwrap();
+    assert!(output.status.success(), "{output:?}");
+    cluster.members[0].start();
+    log_in(&cluster.members[0], "changed").await;
 }

@@ -4,6 +4,7 @@ pub(crate) mod admission;
 pub mod caller_limits;
 pub(crate) mod exemptions;
 pub mod fairness;
+pub mod lease_pause;
 pub mod prefix_limits;
 pub(crate) mod quorum_space;
 pub mod quota;

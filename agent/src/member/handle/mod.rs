@@ -17,6 +17,7 @@ pub use self::path::{Call, V3Call};
 use crate::config::limits::Limits;
 use crate::logging::Limiter;
 use crate::member::admit::caller_limits::CallerLimits;
+use crate::member::admit::lease_pause::LeasePause;
 use crate::member::admit::space::Space;
 use crate::member::admit::{fairness, prefix_limits};
 use crate::member::execute::busy_poll::BusyPoll;
@@ -48,6 +49,8 @@ pub struct Member {
     pub caller_limits: CallerLimits,
     /// Deadlines of leases while this member leads.
     pub lessor: Arc<Lessor>,
+    /// Delays lease grants after a restore in place.
+    pub lease_pause: LeasePause,
     /// The writes in flight to limited prefixes, and their refusals.
     pub prefix_limits: prefix_limits::PrefixLimits,
     /// Shares writes and long reads between callers.
@@ -159,6 +162,7 @@ impl Member {
             slow_lines: Limiter::default(),
             busy_poll: BusyPoll::default(),
             lessor: parts.lessor,
+            lease_pause: LeasePause::default(),
             watchers: parts.watchers,
             v2: parts.v2,
             web: parts.web,

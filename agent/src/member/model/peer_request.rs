@@ -21,10 +21,12 @@ pub enum PeerRequest {
     LimitUsage = 25,
     /// Exchange the record of the last backup.
     LastBackup = 32,
+    /// To the leader: get what remains to be done after a restore.
+    AfterRestore = 33,
 }
 
 impl PeerRequest {
-    const ALL: [Self; 8] = [
+    const ALL: [Self; 9] = [
         Self::RenewLeases,
         Self::LeaseTimeToLive,
         Self::HashKv,
@@ -33,6 +35,7 @@ impl PeerRequest {
         Self::HashV2,
         Self::LimitUsage,
         Self::LastBackup,
+        Self::AfterRestore,
     ];
 
     /// The request type with this number; `None` if this release does not know it.

@@ -1,17 +1,21 @@
-//! Enables authentication with `ETCD_ROOT_PASSWORD` before the client ports open.
+//! Applies `ETCD_ROOT_PASSWORD` before the client ports open: enables authentication, and replaces a restored password.
 //!
-//! The changes are proposed as an anonymous client's, not as the member's. The store rejects those once
-//! authentication is enabled, so a member that starts late can never overwrite a password that the operator has set.
+//! The changes that enable authentication are proposed as an anonymous client's, not as the member's. The store rejects
+//! those once authentication is enabled, so a member that starts late can never overwrite a password that the operator
+//! has set.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use api::Error;
+use host::task::{blocking, spawn_blocking};
+use storage::BootRecord;
 use store::{AuthOp, Op, Outcome, PasswordHash};
 
 use crate::config::RootPassword;
 use crate::member::Member;
 use crate::member::identify::auth::passwords::Password;
+use crate::services::after_restore::restored_auth_revision;
 
 /// The name of the user and of the role.
 const ROOT: &str = "root";
@@ -22,10 +26,72 @@ const RETRY_PAUSE: Duration = Duration::from_millis(500);
 const QUIET_ATTEMPTS_MAX: usize = 3;
 
 /// The kind of the operator wait that this module reports.
-const WAIT: &str = "authentication";
+pub(super) const WAIT: &str = "authentication";
 
 const NOT_ENABLED: &str = "ETCD_ROOT_PASSWORD is set and authentication cannot be enabled yet, so this \
     member serves no clients; restore quorum, free disk space, or clear the alarm CORRUPT";
+
+const NOT_REPLACED: &str = "root has the password of the restored data and cannot get that of ETCD_ROOT_PASSWORD \
+    yet, so this member serves no clients; restore quorum, free disk space, or clear the alarm CORRUPT";
+
+/// After a restore, gives root the deployer's present `password`, unless users or roles have changed since. Retries
+/// until the member stops: the alternative is to accept a password that may have been retired.
+pub async fn replace_restored(member: &Member, password: Option<&RootPassword>) {
+    let Some(restored_revision) = restored_auth_revision(member) else { return };
+    let mut failures = 0;
+    while let Some(password) = password
+        && let Err(error) = propose_password(member, password, restored_revision).await
+    {
+        failures += 1;
+        if failures == QUIET_ATTEMPTS_MAX {
+            tracing::warn!(%error, "cannot replace root's restored password; will retry");
+            member.node.waits().report(WAIT, NOT_REPLACED);
+        }
+        tokio::time::sleep(RETRY_PAUSE).await;
+    }
+    member.node.waits().clear(WAIT);
+    // After a crash, the record is without effect if the password was changed.
+    if let Err(error) =
+        blocking(|| member.node.data_dir().set_boot_record(BootRecord::Restored, None))
+    {
+        tracing::warn!(%error, "cannot remove the record of the restore");
+    }
+}
+
+async fn propose_password(
+    member: &Member,
+    password: &RootPassword,
+    restored_revision: u64,
+) -> Result<(), Error> {
+    let is_as_restored = || member.store.auth_revision() == restored_revision;
+    let root = member.store.read(|store| store.auth().user(ROOT).cloned());
+    let Some(root) = root else { return Ok(()) };
+    if root.no_password || !member.store.auth_is_enabled() || !is_as_restored() {
+        return Ok(());
+    }
+    // The process may have waited for the restore since before the file last changed.
+    let configured = password.clone();
+    let reread = spawn_blocking(move || configured.reread().ok()).await.unwrap_or_default();
+    let text = || Password::new(reread.as_ref().unwrap_or(password).expose().to_owned());
+    let passwords = &member.authenticator.passwords;
+    if passwords.verify_password(ROOT, str::from_utf8(&root.password.0).ok(), text()).await? {
+        return Ok(());
+    }
+    let hashed_password = PasswordHash(passwords.hash(text()).await?.into());
+    // A member that was restored separately may start long after the others.
+    member.node.read_index().await?;
+    if !is_as_restored() {
+        return Ok(());
+    }
+    let change = AuthOp::UserChangePassword { name: ROOT.to_owned(), hashed_password };
+    let outcome = member.node.propose_op(Op::Auth(change.clone())).await;
+    if let Some(audit) = &member.recorder.audit {
+        audit.root_bootstrapped(&change, &outcome);
+    }
+    outcome?;
+    tracing::warn!("replaced root's restored password with that of ETCD_ROOT_PASSWORD");
+    Ok(())
+}
 
 /// Returns once authentication is enabled in this member's state. The member must have caught up as far as it can.
 /// Retries until the member stops: the alternative is to serve everybody.

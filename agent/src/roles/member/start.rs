@@ -1,7 +1,7 @@
 //! Starts the parts of a member in order, and stops them in the opposite one.
 
 use std::net::SocketAddr;
-use std::pin::pin;
+use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -25,6 +25,7 @@ use crate::background::{
     leader_log, lease_expiry, quota_alarm, stale_alarms, v2_expiry,
 };
 use crate::config::Config;
+use crate::member::admit::lease_pause::LeasePause;
 use crate::member::admit::quota_compaction::QuotaCompaction;
 use crate::member::execute::lessor::{CheckpointSettings, Lessor};
 use crate::member::execute::watch::{Hub, WatchService};
@@ -40,6 +41,7 @@ use crate::process::systemd;
 use crate::roles::{bind, discovery};
 use crate::routes::Routes;
 use crate::routes::peer::AgentHooks;
+use crate::services::after_restore;
 use crate::services::watch::MemberSource;
 use transport::listener::{Acceptor, DRAIN_MAX, Listener, Port};
 use transport::threads::ConnectionThreads;
@@ -108,6 +110,7 @@ pub async fn start(
     let mut raft =
         settings::raft(&config, peers, certificates.outgoing(), parts.metrics.disk.observers());
     raft.controller_config.waits = lifecycle.waits().clone();
+    raft.controller_config.surroundings = lifecycle.surroundings().clone();
     let joined = match &supervisor {
         Some(supervisor) => {
             raft.controller_config.platform = supervisor.platform();
@@ -145,6 +148,7 @@ pub async fn start(
         member.space.compaction =
             QuotaCompaction::new(member.limits.quota_bytes, config.auto_compaction);
     }
+    member.lease_pause = LeasePause::load(member.node.data_dir());
     member.recorder = recorder;
     member.reachable_ports = peer_trust::reachable_ports(&config);
     member.join_guard = join_guard;
@@ -302,20 +306,20 @@ async fn announce(
             drop(probes);
             opens.send_replace(OpenPorts::Metrics);
         };
-        // The member publishes its name meanwhile: the leader adds no voter beside members that seem unstarted.
-        let ((), mut is_ready) =
-            tokio::join!(quarantine, readiness::wait(&member, publishing.as_mut()));
-        if let Some(password) = &config.auth.root_password {
-            let mut enabling = pin!(root_password::enable_authentication(&member, password));
-            tokio::select! {
-                () = &mut enabling => {}
-                () = publishing.as_mut(), if !is_ready => {
-                    is_ready = true;
-                    enabling.await;
-                }
+        let password = config.auth.root_password.as_ref();
+        let catching_up = async {
+            let is_ready = readiness::wait(&member, publishing.as_mut()).await;
+            if is_ready {
+                after_restore::learn(&member).await;
             }
-        }
-        is_ready
+            let replacing = root_password::replace_restored(&member, password);
+            while_publishing(replacing, publishing.as_mut(), is_ready).await
+        };
+        // The member publishes its name meanwhile: the leader adds no voter beside members that seem unstarted.
+        let ((), is_ready) = tokio::join!(quarantine, catching_up);
+        let Some(password) = password else { return is_ready };
+        let enabling = root_password::enable_authentication(&member, password);
+        while_publishing(enabling, publishing.as_mut(), is_ready).await
     };
     let is_ready = systemd::while_starting(async {
         tokio::select! {
@@ -335,6 +339,23 @@ async fn announce(
     systemd::while_starting(readiness::promoted(&member.node)).await;
     tracing::info!("{READY}");
     systemd::ready();
+    member.lease_pause.finish(member.node.data_dir()).await;
+}
+
+/// Runs `work`, and `publishing` beside it unless that is complete. Returns whether `publishing` is complete now.
+async fn while_publishing(
+    work: impl Future<Output = ()>,
+    publishing: Pin<&mut impl Future<Output = ()>>,
+    is_published: bool,
+) -> bool {
+    let mut work = pin!(work);
+    tokio::select! {
+        () = &mut work => is_published,
+        () = publishing, if !is_published => {
+            work.await;
+            true
+        }
+    }
 }
 
 impl Running {

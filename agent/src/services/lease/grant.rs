@@ -13,7 +13,7 @@ use crate::member::{Member, decode};
 use transport::rpc::frame::Frame;
 use transport::rpc::status::Failure;
 
-/// Answers a `LeaseGrantRequest`.
+/// Answers a `LeaseGrantRequest`. After a restore in place, it first waits for the end of the lease pause.
 ///
 /// # Errors
 /// `LeaseTtlTooLarge`, `LeaseExist`, `NoSpace`, `ResourceExhausted` at the caller's limit, those of
@@ -22,6 +22,11 @@ pub async fn grant(member: &Member, access: &Access, raw: Bytes) -> Result<Frame
     let request = settle(decode(raw)?, member.limits.lease_ttl_min_s)?;
     // On apply, the store only checks that the user exists.
     access.check_user(member).await?;
+    tokio::select! {
+        biased;
+        () = member.lease_pause.wait() => {}
+        () = member.stopped() => return Err(Error::Stopped.into()),
+    }
     let id = LeaseId(request.id);
     let command = member.command_of(access, Op::LeaseGrant(request))?;
     let slot = caller_limits::reserve_lease(member, id)?;
