@@ -3,6 +3,8 @@
 //! All other connections get no response until the server accepts them, as if they had waited in the listen backlog. A
 //! gRPC client that saw a response, or even a TLS handshake, would consider the server ready and send it requests. So
 //! the handshake is done early only with a client that offers HTTP/1.1, whose request cannot be seen without it.
+//!
+//! A server that will not be ready soon gives a [`Refusal`], and its connections are closed instead.
 
 use std::future::poll_fn;
 use std::io;
@@ -13,10 +15,11 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use tls::{HandshakeSlot, HandshakeSlots, TLS_FIRST_BYTE};
-use tokio::io::Interest;
+use tokio::io::{AsyncReadExt, AsyncWriteExt, Interest};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{Mutex, mpsc, watch};
 
+use crate::detect::Protocol;
 use crate::listener::{
     ACCEPT_RETRY, Acceptor, DetectedConnection, Handshake, Listener, Port, Service,
 };
@@ -37,11 +40,27 @@ const PEEK_BYTES_MAX: usize = 8192;
 const PEEKS_MAX: usize = 100;
 const PEEK_INTERVAL: Duration = Duration::from_millis(20);
 
+/// How long a refused client has to read the reason and close the connection, and how much it may send meanwhile.
+const LINGER_MAX: Duration = Duration::from_secs(1);
+const LINGER_BYTES_MAX: u64 = 1 << 20;
+
+/// The HTTP/1 requests whose refusal is a response. Any other gets none: clients such as Patroni try the next server
+/// after a closed connection, but not after an error.
+const HEALTH_REQUESTS: [&[u8]; 2] = [b"GET /health", b"GET /readyz"];
+
+/// The frame type and the error code of RFC 9113, sections 6.8 and 7.
+const GOAWAY: u8 = 7;
+const REFUSED_STREAM: u32 = 7;
+
+/// Returns why the server will not be ready soon, in one short line that anyone may read.
+pub type Refusal = Arc<dyn Fn() -> Option<String> + Send + Sync>;
+
 /// Serves the requests that begin with certain bytes, on listeners that are not run yet.
 pub struct EarlyServer<S> {
     acceptor: Acceptor<S>,
     request_starts: &'static [&'static [u8]],
     waiting: Arc<HandshakeSlots>,
+    refusal: Refusal,
 }
 
 /// A listening socket whose early service ends with the first accept.
@@ -59,13 +78,29 @@ impl<S: Service> EarlyServer<S> {
     /// connection after its response.
     pub fn new(acceptor: Acceptor<S>, request_starts: &'static [&'static [u8]]) -> Self {
         let waiting_max = (open_files::slots().clients.size / 4).clamp(1, WAITING_MAX);
-        Self { acceptor, request_starts, waiting: HandshakeSlots::new(waiting_max) }
+        Self {
+            acceptor,
+            request_starts,
+            waiting: HandshakeSlots::new(waiting_max),
+            refusal: Arc::new(|| None),
+        }
+    }
+
+    /// Closes the connections that would wait, as long as `refusal` gives a reason.
+    #[must_use]
+    pub fn refusing(self, refusal: Refusal) -> Self {
+        Self { refusal, ..self }
     }
 
     /// A server for other requests, which shares this one's limit of waiting connections.
     #[must_use]
     pub fn for_requests(&self, request_starts: &'static [&'static [u8]]) -> Self {
-        Self { acceptor: self.acceptor.clone(), request_starts, waiting: self.waiting.clone() }
+        Self {
+            acceptor: self.acceptor.clone(),
+            request_starts,
+            waiting: self.waiting.clone(),
+            refusal: self.refusal.clone(),
+        }
     }
 
     /// Serves on `listener` until the returned listener is run. A Unix socket is returned unchanged.
@@ -79,6 +114,8 @@ impl<S: Service> EarlyServer<S> {
         let service = EarlyService {
             acceptor: self.acceptor.clone(),
             handshake: Handshake { door, names_users, port },
+            full_handshake: Handshake { door: listener.door.clone(), names_users, port },
+            refusal: self.refusal.clone(),
             request_starts: self.request_starts,
             ready,
             opened: opened_sender,
@@ -120,9 +157,19 @@ impl EarlyListener {
 struct EarlyService<S> {
     acceptor: Acceptor<S>,
     handshake: Handshake,
+    /// Also offers HTTP/2, to a client that is refused.
+    full_handshake: Handshake,
+    refusal: Refusal,
     request_starts: &'static [&'static [u8]],
     ready: watch::Receiver<bool>,
     opened: mpsc::Sender<DetectedConnection>,
+}
+
+/// How the wait of a connection ends.
+enum WaitEnd {
+    ServerReady,
+    ClientClosed,
+    Refused(String),
 }
 
 impl<S: Service> EarlyService<S> {
@@ -174,8 +221,16 @@ impl<S: Service> EarlyService<S> {
             is_candidate = self.may_be_requested(&stream) => is_candidate,
         };
         if !is_candidate {
-            if self.outlasts_wait(&stream).await {
-                let _ = unread.send(stream).await;
+            match self.hold(&stream).await {
+                WaitEnd::ServerReady => drop(unread.send(stream).await),
+                WaitEnd::ClientClosed => {}
+                WaitEnd::Refused(reason) => {
+                    drop(unread);
+                    let opening = Box::pin(self.full_handshake.clone().open(Socket::Tcp(stream)));
+                    if let Some(opened) = opening.await {
+                        refuse(opened, &reason).await;
+                    }
+                }
             }
             return;
         }
@@ -185,15 +240,20 @@ impl<S: Service> EarlyService<S> {
         let Some(opened) = opening.await else { return };
         if self.is_early_request(opened.stream.seen()) {
             self.acceptor.adopt(opened, self.handshake.port).await;
-        } else if let Socket::Tcp(stream) = opened.stream.inner().inner()
-            && self.outlasts_wait(stream).await
-        {
-            let _ = self.opened.send(opened).await;
+        } else if let Socket::Tcp(stream) = opened.stream.inner().inner() {
+            match self.hold(stream).await {
+                WaitEnd::ServerReady => drop(self.opened.send(opened).await),
+                WaitEnd::ClientClosed => {}
+                WaitEnd::Refused(reason) => refuse(opened, &reason).await,
+            }
         }
     }
 
     /// Whether the connection begins with the early request, or with a ClientHello after which that request may follow.
     async fn may_be_requested(&self, stream: &TcpStream) -> bool {
+        if self.request_starts.is_empty() {
+            return false;
+        }
         let mut buffer = vec![0; PEEK_BYTES_MAX];
         for _ in 0..PEEKS_MAX {
             let Ok(count @ 1..) = stream.peek(&mut buffer).await else { return false };
@@ -220,23 +280,56 @@ impl<S: Service> EarlyService<S> {
         self.request_starts.iter().any(|request| seen.starts_with(request))
     }
 
-    /// Waits for the server. Returns false if the client closes the connection first.
-    async fn outlasts_wait(&self, stream: &TcpStream) -> bool {
+    /// Waits for the server. The client may close the connection first, or the server may refuse it.
+    async fn hold(&self, stream: &TcpStream) -> WaitEnd {
         let is_closed = || {
             let ready = stream.ready(Interest::READABLE).now_or_never();
             ready.is_some_and(|ready| !ready.is_ok_and(|ready| !ready.is_read_closed()))
         };
-        let closed = async {
+        let given_up = async {
             while !is_closed() {
+                if let Some(reason) = (self.refusal)() {
+                    return WaitEnd::Refused(reason);
+                }
                 tokio::time::sleep(CLOSE_CHECK_INTERVAL).await;
             }
+            WaitEnd::ClientClosed
         };
         tokio::select! {
             biased;
-            () = self.ended() => true,
-            () = closed => false,
+            () = self.ended() => WaitEnd::ServerReady,
+            end = given_up => end,
         }
     }
+}
+
+/// Tells the client the reason, where its protocol allows that, and closes the connection.
+async fn refuse(opened: DetectedConnection, reason: &str) {
+    let DetectedConnection { protocol, mut stream, .. } = opened;
+    let message = if protocol == Protocol::Http2 {
+        go_away_frame(reason)
+    } else if HEALTH_REQUESTS.iter().any(|request| stream.seen().starts_with(request)) {
+        let head = "HTTP/1.1 503 Service Unavailable\r\nconnection: close\r\ncontent-type: text/plain; charset=utf-8";
+        format!("{head}\r\ncontent-length: {}\r\n\r\n{reason}\n", reason.len() + 1).into_bytes()
+    } else {
+        return;
+    };
+    // Closing a socket with unread bytes resets the connection, and the client could lose the message.
+    let lingering = async {
+        stream.write_all(&message).await?;
+        stream.shutdown().await?;
+        tokio::io::copy(&mut stream.take(LINGER_BYTES_MAX), &mut tokio::io::sink()).await
+    };
+    let _ = tokio::time::timeout(LINGER_MAX, lingering).await;
+}
+
+/// A GOAWAY that has processed no stream, with `reason` as its debug data. No SETTINGS frame precedes it, so a gRPC
+/// client never counts the connection as ready, and keeps its calls for the other servers.
+fn go_away_frame(reason: &str) -> Vec<u8> {
+    let no_stream = [0; 4];
+    let payload = [&no_stream[..], &REFUSED_STREAM.to_be_bytes(), reason.as_bytes()].concat();
+    let length = (payload.len() as u32).to_be_bytes();
+    [&length[1..], &[GOAWAY, 0], &no_stream, &payload].concat()
 }
 
 #[cfg(test)]
@@ -244,7 +337,6 @@ mod tests {
     use http::{Request, Response};
     use hyper::body::Incoming;
     use tls::AcceptPolicy;
-    use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
     use super::*;
     use crate::http2::Settings;
@@ -282,6 +374,7 @@ mod tests {
             acceptor,
             request_starts: &[b"GET /page"],
             waiting: HandshakeSlots::new(2),
+            refusal: Arc::new(|| None),
         };
         let socket = Listening::from(TcpListener::bind("127.0.0.1:0").await.unwrap());
         let address = socket.address().unwrap();
@@ -302,6 +395,40 @@ mod tests {
             let mut held = [0; 10];
             listener.socket.accept().await.unwrap().read_exact(&mut held).await.unwrap();
             assert_eq!(&held, b"GET /newer");
+        };
+        tokio::time::timeout(Duration::from_secs(30), checks).await.expect("in time");
+    }
+
+    #[tokio::test]
+    async fn refusal_ends_waiting_connections_and_never_makes_http2_ready() {
+        let (_stop, stopped) = watch::channel(false);
+        let threads = Arc::new(ConnectionThreads::start(0).unwrap());
+        let (reason, seen) = watch::channel(None);
+        let server =
+            EarlyServer::new(Acceptor::new(EmptyPage, SETTINGS, stopped, threads), &[b"GET /page"])
+                .refusing(Arc::new(move || seen.borrow().clone()));
+        let socket = Listening::from(TcpListener::bind("127.0.0.1:0").await.unwrap());
+        let address = socket.address().unwrap();
+        let listener = Listener { socket, door: AcceptPolicy::plain(), names_users: false };
+        let _listener = server.serve(listener, Port::Clients);
+        let send = async |request: &str| {
+            let mut stream = TcpStream::connect(address).await.unwrap();
+            stream.write_all(request.as_bytes()).await.unwrap();
+            stream
+        };
+        let response = async |mut stream: TcpStream| {
+            let mut bytes = Vec::new();
+            let _ = stream.read_to_end(&mut bytes).await;
+            String::from_utf8(bytes).unwrap()
+        };
+        let checks = async {
+            let held = send("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0").await;
+            assert!(response(send("GET /page HTTP/1.0\r\n\r\n").await).await.contains(" 200 "));
+            reason.send_replace(Some("why".to_owned()));
+            assert_eq!(response(held).await, "\0\0\x0b\x07\0\0\0\0\0\0\0\0\0\0\0\0\x07why");
+            let health = response(send("GET /health HTTP/1.0\r\n\r\n").await).await;
+            assert!(health.contains(" 503 ") && health.ends_with("\r\n\r\nwhy\n"), "{health}");
+            assert_eq!(response(send("POST /v3/kv/put HTTP/1.0\r\n\r\n").await).await, "");
         };
         tokio::time::timeout(Duration::from_secs(30), checks).await.expect("in time");
     }

@@ -301,7 +301,7 @@ pub(super) struct Handshake {
 
 /// A connection whose protocol has been detected.
 pub(super) struct DetectedConnection {
-    protocol: Protocol,
+    pub(super) protocol: Protocol,
     pub(super) stream: Rewind<tls::Stream<Socket>>,
     /// As in [`Connection`].
     common_name: Option<Arc<str>>,

@@ -21,6 +21,11 @@ pub fn add(suite: &mut Suite) {
         None,
         unpublished,
     );
+    suite.on_ours(
+        "diagnostics::status_passes_a_silent_endpoint_and_uses_a_learner",
+        None,
+        last_learner,
+    );
     suite.on_ours("diagnostics::status_reports_missing_voters", None, missing_voters);
     suite.on_ours("diagnostics::status_through_a_tunnel", None, |server| tunnel(server, true));
     suite.on_references(
@@ -209,6 +214,32 @@ async fn split(server: Server) {
         }
     }
     check("--user=root:pw status");
+}
+
+/// The only voter is lost. The first endpoint accepts connections and never responds, like a member that is starting.
+async fn last_learner(server: Server) {
+    let mut cluster = Cluster::start(&server, ClusterConfig::of(1)).await;
+    let learner = cluster.joining_member("m2");
+    run(
+        &cluster,
+        0,
+        &format!("member add m2 --learner --peer-urls={}", cluster.members[learner].peer_url()),
+    );
+    cluster.set_initial_cluster(learner, &[0, learner]);
+    cluster.members[learner].start();
+    run(&cluster, learner, "get a --consistency=s");
+    cluster.members[0].kill();
+    let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let endpoints = format!(
+        "http://{},{}",
+        silent.local_addr().unwrap(),
+        cluster.members[learner].client_url()
+    );
+    eventually("status reports the loss of quorum", async || {
+        let output = attempt_at(&cluster, &endpoints, "status --command-timeout=3s");
+        String::from_utf8(output.stdout).unwrap().contains("no quorum").then_some(())
+    })
+    .await;
 }
 
 /// A restored member runs alone, and so cannot publish its client URLs.

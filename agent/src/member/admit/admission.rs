@@ -94,7 +94,8 @@ mod tests {
     use super::*;
 
     /// Methods that a learner serves.
-    const LEARNER_METHODS: [Method; 8] = [
+    const LEARNER_METHODS: [Method; 9] = [
+        Method::MemberList,
         Method::Range,
         Method::RangeStream,
         Method::Status,
@@ -106,8 +107,7 @@ mod tests {
     ];
 
     /// Other methods that are served from local state.
-    const LOCAL_METHODS: [Method; 5] =
-        [Method::Watch, Method::MemberList, Method::Alarm, Method::Hash, Method::HashKv];
+    const LOCAL_METHODS: [Method; 4] = [Method::Watch, Method::Alarm, Method::Hash, Method::HashKv];
 
     /// Methods that need consensus.
     const CONSENSUS_METHODS: [Method; 9] = [

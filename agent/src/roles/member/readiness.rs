@@ -29,7 +29,7 @@ const PROMOTION_WAIT_MAX: Duration = Duration::from_secs(5);
 const PROMOTION_CHECK_EVERY: Duration = Duration::from_millis(20);
 
 /// The kind of the operator wait of a member that has neither data nor a leader.
-const NO_DATA: &str = "no_data";
+pub(super) const NO_DATA: &str = "no_data";
 
 /// Returns true when `publishing` completes: its entry went through the log, so all earlier entries are
 /// applied here. Returns false if the member cannot catch up and serves its local data; `publishing` then

@@ -138,17 +138,18 @@ methods! {
 
 impl Method {
     /// Whether a learner may serve the method; reads then check that they are serializable. etcd's learners reject
-    /// `Defragment`, which fails `etcdctl defrag --cluster`.
+    /// `Defragment`, which fails `etcdctl defrag --cluster`, and `MemberList`, without which `quoratectl status` could
+    /// not work through the last member.
     pub fn served_by_learner(self) -> bool {
         matches!(self, Self::Range | Self::RangeStream | Self::Status | Self::Snapshot)
             || matches!(self, Self::Usage | Self::UsageV2 | Self::Top | Self::LimitList)
-            || self == Self::Defragment
+            || matches!(self, Self::Defragment | Self::MemberList)
     }
 
     /// Whether a member may serve the method from local state, even while it is joining or leaving the cluster.
     pub fn is_local(self) -> bool {
         self.served_by_learner()
-            || matches!(self, Self::Watch | Self::Alarm | Self::MemberList)
+            || matches!(self, Self::Watch | Self::Alarm)
             || matches!(self, Self::Hash | Self::HashKv)
     }
 

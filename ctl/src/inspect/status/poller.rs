@@ -12,7 +12,7 @@ use client::CallError;
 use client::details::{BackupReport, Details, DetailsRequest, FindingsRequest, ReportedFinding};
 use client::member_version;
 use client::usage::{DEPTH_DEFAULT, LIMIT_DEFAULT, UsageRequest, UsageResponse, UsageV2Request};
-use futures::future::{join, join_all};
+use futures::future::{join, join_all, select_all};
 use health::{FindingKind, VoterSet};
 use prost::Message;
 
@@ -23,6 +23,9 @@ use crate::session::{Session, metrics};
 
 /// A member that takes longer than this to respond counts as unreachable.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// How long an endpoint has to list the members, before the next one is asked too.
+const LIST_STAGGER: Duration = Duration::from_millis(400);
 
 /// A member needs about 5 s for its findings when a disk hangs, so they have a request and a timeout of their own.
 const FINDINGS_TIMEOUT: Duration = Duration::from_secs(8);
@@ -185,11 +188,24 @@ impl<'a> StatusPoller<'a> {
 
     /// Reads the member list from one member's local state, so that it works without quorum.
     async fn list(&mut self) -> Result<MemberListResponse, Failure> {
-        if self.any.is_none() {
-            self.any = Some(self.target.open().await?);
+        let request = MemberListRequest { linearizable: false };
+        if let Some(any) = &self.any {
+            return Ok(any.ask(&request).await?.message);
         }
-        let any = self.any.as_ref().expect("set above");
-        Ok(any.ask(&MemberListRequest { linearizable: false }).await?.message)
+        // A member that is starting accepts the connection and does not respond, so the client would stay with it.
+        let target = self.target;
+        let list_from = async |first: usize| {
+            tokio::time::sleep(LIST_STAGGER * first as u32).await;
+            let mut target = target.clone();
+            target.endpoints.rotate_left(first);
+            let session = target.open().await?;
+            let listed = session.ask(&request).await?.message;
+            Ok::<_, Failure>((session, listed))
+        };
+        let attempts = (0..target.endpoints.len().max(1)).map(|first| Box::pin(list_from(first)));
+        let (session, listed) = select_all(attempts).await.0?;
+        self.any = Some(session);
+        Ok(listed)
     }
 
     async fn connect(&mut self, url: &str) {
