@@ -14,7 +14,10 @@ const CRATES: &[LayeredCrate] = &[
         nested: &[("stores", BACKUP_STORES)],
         ..LayeredCrate::new("crates/backup/src", BACKUP)
     },
-    LayeredCrate::new("crates/raft/src", RAFT),
+    LayeredCrate {
+        nested: &[("bootstrap", RAFT_BOOTSTRAP)],
+        ..LayeredCrate::new("crates/raft/src", RAFT)
+    },
     LayeredCrate {
         skipped: &["bit_flips", "faulty_files", "kill", "sample"],
         nested: &[
@@ -52,6 +55,13 @@ const RAFT: &Layers = &[
     (&["membership"], PeerImports::Forbidden),
     (&["bootstrap"], PeerImports::Forbidden),
     (&["node", "fuzzing"], PeerImports::Forbidden),
+];
+
+const RAFT_BOOTSTRAP: &Layers = &[
+    (&["error", "config"], PeerImports::Forbidden),
+    (&["initial"], PeerImports::Forbidden),
+    (&["new_cluster", "recovery"], PeerImports::Forbidden),
+    (&["check", "join", "start"], PeerImports::Forbidden),
 ];
 
 const AGENT: &Layers = &[

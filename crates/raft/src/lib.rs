@@ -40,20 +40,21 @@ mod peer;
 mod state_machine;
 
 pub use bootstrap::check::check;
-pub use bootstrap::config::{Config, DiskSettings};
-pub use bootstrap::join::{
-    Backup, BackupOwner, Backups, BootSettings, JoinProgress, JoinSettings, RestartCause,
-    RestoreKind, RestoreSource, join,
+pub use bootstrap::config::{
+    Backup, BackupOwner, Backups, BootSettings, BootstrapPolicy, Config, DiskSettings,
+    JoinSettings, RestartCause, RestoreKind, RestoreSource,
 };
-pub use bootstrap::new_cluster::BootstrapPolicy;
+pub use bootstrap::error::{RecoverError, StartError, StartFault};
+pub use bootstrap::initial::check_name;
+pub use bootstrap::join::{JoinProgress, join};
 pub use bootstrap::recovery::{
-    ClusterOrigin, LostKeys, MemberCondition, PeerStatus, QuorumAssessment, REVISIONS_SKIPPED,
-    RecoverError, Recovered, RecoveryPlan, RecoveryVerdict, SurveyedMember, Survivor,
-    SurvivorSummary, archive_lineage, finish_interrupted, lost_keys, replay_archive,
+    ClusterOrigin, LostKeys, MemberCondition, PeerStatus, Predecessor, QuorumAssessment,
+    REVISIONS_SKIPPED, Recovered, RecoveryPlan, RecoveryVerdict, RestoreRefused, RestoredInPlace,
+    StagedData, Succession, SurveyedMember, Survivor, SurvivorSummary, archive_lineage,
+    finish_interrupted, lost_keys, replay_archive,
 };
-pub use bootstrap::start::{StartError, check_name};
-pub use bootstrap::start_fault::StartFault;
 pub use consensus::leadership::{LEADER_SILENCE_TIMEOUTS, Leadership};
+pub use lineage::Relation;
 pub use membership::{Choice, ChoiceError, LeaveError, MoveRefused, RemoveError};
 pub use model::condition::Condition;
 pub use model::controller_config::{ControllerConfig, Platform, RemovedNames};
@@ -70,6 +71,7 @@ pub use model::operation::{
 };
 pub use model::participation::{Action, Restriction};
 pub use model::stop_reason::StopReason;
+pub use model::surroundings::Surroundings;
 pub use model::timers::Timers;
 pub use model::url::each_address;
 pub use model::url_match::{DNS_WAIT, UrlMismatch, match_urls, match_urls_blocking};

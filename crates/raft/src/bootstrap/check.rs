@@ -3,7 +3,8 @@
 use storage::{Backend, DataDir, MembershipStatus};
 
 use crate::bootstrap::config::Config;
-use crate::bootstrap::start::{StartError, check_listed, check_may_bootstrap, check_name};
+use crate::bootstrap::error::StartError;
+use crate::bootstrap::initial::{check_listed, check_may_bootstrap, check_name};
 
 /// Inspects the data directory without changing it. The configuration needs no listeners.
 ///

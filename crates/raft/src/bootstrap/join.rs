@@ -40,7 +40,6 @@ mod space;
 mod superseded;
 mod witnessed;
 
-use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -53,21 +52,20 @@ use store::MemberId;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-pub use self::boot::{
-    Backup, BackupOwner, Backups, BootSettings, RestartCause, RestoreKind, RestoreSource,
-};
 use self::debounce::Debounce;
 use self::decide::{advice, decide, decide_plain};
 use self::long_wait::{DEFERRED_FOR, LongWait, STUCK_AFTER};
 pub(crate) use self::monitor::BootMonitor;
 use self::policy::{StartMode, StartPolicy};
 use self::repair::Repair;
-use crate::bootstrap::config::Config;
+use crate::bootstrap::config::{
+    Backup, BootSettings, Config, JoinSettings, RestartCause, RestoreKind,
+};
+use crate::bootstrap::error::StartError;
+use crate::bootstrap::initial::peers;
 use crate::bootstrap::new_cluster::InitialClusterBootstrap;
 use crate::bootstrap::recovery;
-use crate::bootstrap::start::{StartError, peers};
 use crate::model::conflict::CONFLICT_WAIT;
-use crate::model::hooks::SeedSource;
 use crate::model::waits::Advice;
 use crate::peer::{Dialer, DiscoveryServer};
 
@@ -83,21 +81,6 @@ const DIVERGED_PAUSE: Duration = Duration::from_secs(2);
 /// The pause between two attempts to lock the data directory.
 const LOCK_PAUSE: Duration = Duration::from_millis(100);
 
-/// Settings for joining a cluster automatically.
-#[derive(Clone)]
-pub struct JoinSettings {
-    /// The member's name, which identifies it even after it has lost its disk.
-    pub name: String,
-    /// The client URLs that the member will advertise.
-    pub client_urls: Vec<String>,
-    /// Peer URLs of members, as far as known.
-    pub seeds: SeedSource,
-    /// Why the member's previous run stopped.
-    pub finding: Option<RestartCause>,
-    /// Additional settings under `quorate boot`.
-    pub boot: Option<BootSettings>,
-}
-
 impl JoinSettings {
     /// The settings with which a member in plain mode joins a recovered cluster. The other initial members are its seeds.
     fn from_initial_cluster(config: &Config) -> Self {
@@ -109,12 +92,6 @@ impl JoinSettings {
             finding: None,
             boot: None,
         }
-    }
-}
-
-impl fmt::Debug for JoinSettings {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("JoinSettings").field("name", &self.name).finish_non_exhaustive()
     }
 }
 
@@ -313,6 +290,7 @@ impl JoinProcedure<'_> {
             return Ok(RoundOutcome::AtOnce);
         };
         let facts = self.gather(&directory, false).await?;
+        self.config.controller_config.surroundings.note(facts.sighting());
         let inputs = facts.situation(self.config);
         let action = decide(&inputs);
         self.advice = advice(&inputs);

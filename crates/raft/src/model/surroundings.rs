@@ -11,8 +11,12 @@ pub(crate) struct Sighting {
     pub(crate) clusters: Vec<u64>,
     /// A revision that one of them has reached.
     pub(crate) revision: i64,
-    /// The address of a member that runs with data.
+    /// The address of a member that runs or starts with data.
     pub(crate) running_at: Option<String>,
+    /// The addresses that do not respond.
+    pub(crate) silent: Vec<String>,
+    /// Whether no other address is known.
+    pub(crate) is_alone: bool,
 }
 
 /// Lets an operator's restore know which clusters it replaces while no member runs. Clones share their content.

@@ -4,7 +4,7 @@ use storage::DataDirError;
 use thiserror::Error;
 use tokio::task::JoinError;
 
-use crate::bootstrap::start::StartError;
+use crate::bootstrap::error::StartError;
 use crate::model::marker::MarkerError;
 use crate::model::url::PeerAddress;
 use crate::model::witness::ExternalError;

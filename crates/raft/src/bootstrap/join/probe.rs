@@ -73,7 +73,9 @@ impl SeedResponse {
     /// Whether the peer's cluster has a quorum and can grant a join request. Assumed if the peer does not report
     /// it.
     pub(super) fn has_quorum(&self) -> bool {
-        !self.found.members.is_empty() && self.running().is_none_or(|report| report.has_quorum)
+        !self.found.members.is_empty()
+            && !self.is_damaged()
+            && self.running().is_none_or(|report| report.has_quorum)
     }
 }
 

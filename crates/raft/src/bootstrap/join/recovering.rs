@@ -7,10 +7,10 @@ use storage::DataDir;
 use super::error::BackupCheckError;
 use super::probe::{PROBE_TIMEOUT, probe};
 use super::{Backup, BootSettings, JoinProcedure, PAUSE_MAX, RoundOutcome};
+use crate::bootstrap::error::{RecoverError, StartError};
 use crate::bootstrap::recovery::{
-    self, QuorumAssessment, REVISIONS_SKIPPED, RecoverError, Survivor, SurvivorSummary,
+    self, QuorumAssessment, REVISIONS_SKIPPED, Survivor, SurvivorSummary,
 };
-use crate::bootstrap::start::StartError;
 use crate::model::fail_point::fail_point;
 use crate::model::marker::{self, Marker, MarkerError, WITNESS_TIMEOUT};
 use crate::model::waits::Advice;

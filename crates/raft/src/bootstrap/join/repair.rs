@@ -5,8 +5,8 @@ use host::task::blocking;
 use storage::{DataDir, MembershipStatus};
 
 use super::JoinProcedure;
+use crate::bootstrap::error::StartError;
 use crate::bootstrap::recovery;
-use crate::bootstrap::start::StartError;
 
 /// The state of the data directory after [`JoinProcedure::repair`].
 pub(super) enum Repair {

@@ -10,8 +10,7 @@ use super::policy::StartMode;
 use super::probe::{SeedResponse, request_join_at};
 use super::space::SpaceNeeded;
 use super::{JoinProcedure, JoinProgress, PAUSE_MAX, RoundOutcome};
-use crate::bootstrap::start::StartError;
-use crate::bootstrap::start_fault::StartFault;
+use crate::bootstrap::error::{StartError, StartFault};
 use crate::model::fail_point::fail_point;
 use crate::model::join_request::{
     JoinRequest, JoinRequestKind, JoinResponse, KnownMember, NAME_REMOVED,
@@ -290,7 +289,7 @@ mod tests {
     use tokio::time::Instant;
 
     use super::*;
-    use crate::bootstrap::join::JoinSettings;
+    use crate::bootstrap::config::JoinSettings;
     use crate::bootstrap::join::debounce::Debounce;
     use crate::bootstrap::join::decide::PlainAction;
     use crate::bootstrap::join::policy::StartPolicy;

@@ -11,9 +11,8 @@ use store::MemberId;
 
 use super::facts::JoinFacts;
 use super::{JoinProcedure, PAUSE_MIN, RoundOutcome};
-use crate::bootstrap::new_cluster::BootstrapPolicy;
-use crate::bootstrap::start::StartError;
-use crate::bootstrap::start_fault::StartFault;
+use crate::bootstrap::config::BootstrapPolicy;
+use crate::bootstrap::error::{StartError, StartFault};
 use crate::model::fail_point::fail_point;
 use crate::model::ids::joining_member_id;
 use crate::model::marker::{self, HexId, InitialMember, Marker, MarkerError, ProcessIdentity};

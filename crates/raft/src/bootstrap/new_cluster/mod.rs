@@ -21,8 +21,9 @@ use store::MemberId;
 use tokio::time::Instant;
 
 use self::response::{BootstrapDecision, BootstrapResponse, ResponseHistory, judge, weigh};
-use crate::bootstrap::config::Config;
-use crate::bootstrap::start::{StartError, initial_member_identity, initial_members_of};
+use crate::bootstrap::config::{BootstrapPolicy, Config};
+use crate::bootstrap::error::StartError;
+use crate::bootstrap::initial::{initial_member_identity, initial_members_of};
 use crate::model::url::PeerAddress;
 use crate::peer::{Dialer, DiscoveryServer, InitialMemberIdentity, discover_as};
 
@@ -36,23 +37,6 @@ const SILENT_FOR: Duration = Duration::from_secs(2);
 
 /// Interval between warnings about missing initial members.
 const REPORT_INTERVAL: Duration = Duration::from_secs(10);
-
-/// Which peers must respond before an empty data directory bootstraps a cluster.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum BootstrapPolicy {
-    /// Every initial member.
-    #[default]
-    Unanimous,
-    /// No peer has to respond, as in etcd; a quorum then elects a leader. If a majority of the disks is lost at
-    /// once, this creates a second, empty cluster.
-    Majority,
-    /// A majority of the initial members, and a witness that has no record of a cluster.
-    Witness,
-    /// Like [`Self::Witness`]. In addition, if all members are empty, replaces the witness's recorded cluster once.
-    Force,
-    /// Never bootstrap a cluster.
-    Never,
-}
 
 /// The outcome of querying the other initial members.
 #[derive(Clone, Debug, PartialEq, Eq)]

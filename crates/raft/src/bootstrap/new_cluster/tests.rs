@@ -10,8 +10,9 @@ use tokio::sync::watch;
 
 use super::{BootstrapAgreement, BootstrapPolicy, InitialClusterBootstrap};
 use crate::bootstrap::config::Config;
+use crate::bootstrap::error::StartError;
+use crate::bootstrap::initial::initial_member_identity;
 use crate::bootstrap::join::{JoinProgress, join};
-use crate::bootstrap::start::{StartError, initial_member_identity};
 use crate::harness::{PATIENCE, Plan, Recorder, config, get, listeners, put};
 use crate::node::Node;
 use crate::peer::{DiscoveryServer, InitialMemberIdentity};

@@ -8,7 +8,7 @@ use host::task::blocking;
 use storage::{Backend, BootRecord, DataDir};
 
 use crate::bootstrap::config::Config;
-use crate::bootstrap::start::StartError;
+use crate::bootstrap::error::StartError;
 use crate::model::marker::{self, Marker, WITNESS_TIMEOUT};
 use crate::model::member_info::MemberInfo;
 use crate::model::url::PeerAddress;

@@ -10,7 +10,7 @@ use storage::{Identity, Log, LogPosition, LogState};
 
 use super::rebuild::wait;
 use crate::bootstrap::config::Config;
-use crate::bootstrap::start::StartError;
+use crate::bootstrap::error::StartError;
 use crate::model::codec::Wire;
 use crate::model::member_info::MemberInfo;
 use crate::model::types::Vote;

@@ -1,20 +1,27 @@
-//! etcd's `--force-new-cluster`: the member keeps its cluster ID, member ID and revisions, and becomes the only
-//! member. The other members count as removed by an operator, and are told so when they come back.
+//! etcd's `--force-new-cluster`: the member keeps its cluster ID and member ID, and becomes the only member. The
+//! other members count as removed by an operator, and are told so when they come back. [`super::forced_jump`] then
+//! raises the revision.
+
+use std::io;
 
 use host::task::blocking;
-use storage::{DataDirError, Identity, Log, LogPosition, LogRecord, LogState};
+use lineage::{End, Mark};
+use storage::{
+    Backend, Batch, BootRecord, DataDir, DataDirError, Identity, Log, LogPosition, LogRecord,
+    LogState,
+};
+use store::SharedStore;
 
 use super::first_term::term_from_clock;
 use super::rebuild::{only_member, wait};
 use super::survivor::{READ_BYTES_MAX, newest_membership};
 use super::{PeerStatus, QuorumAssessment, RecoverError, SurveyedMember, Survivor};
 use crate::bootstrap::config::Config;
-use crate::bootstrap::start::StartError;
-use crate::bootstrap::start_fault::StartFault;
+use crate::bootstrap::error::{StartError, StartFault};
 use crate::log::to_position;
 use crate::model::codec::{Wire, encode_payload};
 use crate::model::types::{Peer, Vote};
-use crate::state_machine::ClusterMembership;
+use crate::state_machine::{ClusterMembership, mark_at};
 
 /// Rejects `--force-new-cluster` while the cluster has a quorum. The flag may have been left in a unit file, where
 /// etcd would create a second cluster at every start.
@@ -75,19 +82,19 @@ fn name(other: &SurveyedMember) -> String {
 
 /// Appends a membership with only this member and marks the whole log as committed, so that it is applied before
 /// any peer can connect. Does nothing if there are no other members, or if this member has never run. The database
-/// ends at `database_end` and has the membership `applied`.
+/// was loaded into `store`, and has the membership `applied`.
 ///
 /// # Errors
 /// When the log cannot be read or written, or this member was removed.
 pub(crate) fn become_only_member(
     config: &Config,
-    identity: &Identity,
+    (directory, identity): (&DataDir, &Identity),
     log: &Log,
     state: LogState,
-    database_end: Option<LogPosition>,
-    applied: &ClusterMembership,
+    (backend, store): (&Backend, &SharedStore),
+    applied: &mut ClusterMembership,
 ) -> Result<LogState, StartError> {
-    let own = identity.member_id.0;
+    let (own, database_end) = (identity.member_id.0, backend.position());
     let read = |from, to| log.read(from, to, READ_BYTES_MAX);
     let newest = newest_membership(applied.clone(), database_end, &[], read)?;
     let is_alone = newest.stored.nodes().all(|(id, _)| *id == own);
@@ -109,6 +116,9 @@ pub(crate) fn become_only_member(
         "starting as the only member because of --force-new-cluster; remove that flag before the next start"
     );
 
+    record_fork(identity.cluster_id, last, (backend, store), applied)?;
+    directory.set_boot_record(BootRecord::Forced, Some(&store.current_revision().to_string()))?;
+
     let voted = state.vote.clone().and_then(|mut vote| Vote::parse(&mut vote).ok());
     let own_term = voted.map_or(0, |vote| vote.leader_id().term).max(last.term);
     // The lost members may have held elections without this one.
@@ -124,6 +134,25 @@ pub(crate) fn become_only_member(
     wait(|done| log.append(vec![LogRecord { position, kind, payload }], done))?;
     log.save_committed(position);
     Ok(LogState { vote: Some(vote), committed: Some(position), last: Some(position), ..state })
+}
+
+/// Records that this member's history ends at the log entry `last`, so that a member which returns can tell whether it has
+/// other writes. Such a member counts them from the database's end, because the entries after it are not applied yet.
+fn record_fork(
+    cluster: u64,
+    last: LogPosition,
+    (backend, store): (&Backend, &SharedStore),
+    applied: &mut ClusterMembership,
+) -> io::Result<()> {
+    let committed = mark_at(store, backend.position());
+    let last = Mark { position: Some((last.term, last.index)), ..committed };
+    applied.lineage.record.fork(cluster, End { last, committed });
+    // An empty database gets the record with its first entry.
+    let Some(position) = backend.position() else { return Ok(()) };
+    backend.enqueue(Batch { position, membership: Some(applied.to_bytes()), changes: Vec::new() });
+    wait(|done| {
+        backend.flush(Box::new(|flushed| done(flushed.map(drop).map_err(io::Error::other))))
+    })
 }
 
 /// Makes a log that ends before the database continue after it. A member applies committed entries before its own log

@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use futures::future::LocalBoxFuture;
 use health::VoterSet;
-use lineage::{Amendment, Ancestry, History, Mark, Relation};
+use lineage::{Ancestry, History, Mark, Relation};
 use rand::RngExt;
 use storage::{Backend, BootRecord, DataDir, StoredState};
 
@@ -22,9 +22,6 @@ use crate::model::lineage::{Lineage, MissingMember};
 use crate::model::member_info::MemberInfo;
 use crate::model::surroundings::Surroundings;
 use crate::state_machine::stored_membership;
-
-/// More writes than a leader appends without a quorum.
-const UNACKNOWLEDGED_WRITES_MAX: u64 = 1_000_000;
 
 /// The restored cluster waits for the old cluster's leases up to this TTL. It would be useless for too long otherwise.
 const AWAITED_TTL_MAX_S: i64 = 60;
@@ -42,8 +39,11 @@ pub enum RestoreRefused {
         "this member has not received the cluster's data yet; restore on another member, or retry"
     )]
     NoData,
-    /// Joining has not finished a round.
-    #[error("this member has not looked for its cluster yet; see quorate admin status, and retry")]
+    /// Joining has not finished a round, or has ended with what it knew then.
+    #[error(
+        "this member does not know whether its cluster runs; retry if it has just started. Otherwise correct what quorate \
+         admin status reports, or restore on another member"
+    )]
     Undecided,
 }
 
@@ -91,23 +91,29 @@ pub struct Predecessor {
     pub reached: Vec<MemberInfo>,
     /// The other members that do not respond, and may have data.
     pub unreached: Vec<MemberInfo>,
-    /// Whether the unreached members are a quorum, and may still acknowledge writes.
+    /// Whether the unreached members may be a quorum, and still acknowledge writes.
     pub may_go_on: bool,
 }
 
 impl Predecessor {
-    /// As far as a member knows it that waits to start.
+    /// As far as a member knows it that waits to start. With `is_refused`, it has stopped looking.
     ///
     /// # Errors
     /// If another member runs, or that is not known yet.
-    pub fn of_waiting(surroundings: &Surroundings) -> Result<Self, RestoreRefused> {
-        let sighting = surroundings.last().ok_or(RestoreRefused::Undecided)?;
+    pub fn of_waiting(
+        surroundings: &Surroundings,
+        is_refused: bool,
+    ) -> Result<Self, RestoreRefused> {
+        let sighting = surroundings.last().filter(|sighting| sighting.is_alone || !is_refused);
+        let sighting = sighting.ok_or(RestoreRefused::Undecided)?;
         if let Some(address) = sighting.running_at {
             return Err(RestoreRefused::RunsElsewhere(address));
         }
         let ancestry =
             sighting.clusters.split_last().map(|(last, earlier)| Ancestry::of_ids(*last, earlier));
-        Ok(Self { ancestry, ..Self::default() })
+        let at = |name| MemberInfo { name, ..MemberInfo::default() };
+        let unreached = Vec::from_iter(sighting.silent.into_iter().map(at));
+        Ok(Self { ancestry, reached: Vec::new(), may_go_on: !unreached.is_empty(), unreached })
     }
 
     /// Asks the other members of a running one.
@@ -157,7 +163,7 @@ pub struct Succession {
     missing: Vec<MissingMember>,
     /// The histories of the members that have stopped. The operator has given up their writes.
     histories: Vec<History>,
-    /// Whether the members that have not stopped are no quorum.
+    /// Whether the members that have not stopped are no quorum. Every acknowledged write is then in `histories`.
     has_ended: bool,
     /// A revision that the old cluster has reached.
     revision: i64,
@@ -299,9 +305,7 @@ impl Succession {
         if let Some((writes, cluster_id)) =
             self.histories.iter().map(lost).max_by_key(|(writes, _)| *writes)
         {
-            // Every acknowledged write is in the log of a member that has stopped, unless the others can go on.
-            let margin = if self.has_ended { UNACKNOWLEDGED_WRITES_MAX } else { 0 };
-            lineage.record.amend(Amendment::Discard { cluster_id, writes: writes + margin });
+            lineage.record.discard(cluster_id, writes, self.has_ended);
         }
     }
 }

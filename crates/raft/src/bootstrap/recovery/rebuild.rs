@@ -25,10 +25,11 @@ use crate::log::{decode, to_position};
 use crate::model::codec::{Wire, log_id};
 use crate::model::hooks::{CallFuture, Hooks};
 use crate::model::ids::joining_member_id;
+use crate::model::lineage::Lineage;
 use crate::model::milestone::Milestone;
 use crate::model::types::{Entry, LogId, Membership, Peer, Vote};
 use crate::state_machine::waiters::Waiters;
-use crate::state_machine::{MachineState, stored_membership};
+use crate::state_machine::{ClusterMembership, MachineState, stored_membership};
 
 /// The result of a recovery.
 #[derive(Clone, Debug)]
@@ -62,7 +63,7 @@ pub(crate) struct NewCluster {
     pub(crate) identity: Option<HexId>,
     /// The URLs at which the other members reach the first one.
     pub(crate) peer_urls: Vec<String>,
-    /// The first revision. All history before it is compacted.
+    /// The first revision. If it exceeds that of the data, all history before it is compacted.
     pub(crate) revision: i64,
     /// The voters that the cluster needs before it serves clients.
     pub(crate) voters_needed: usize,
@@ -80,6 +81,18 @@ impl NewCluster {
         directory: DataDir,
         restored: &StoredState,
     ) -> Result<(), RecoverError> {
+        let made = self.build(config, &directory, restored, |_| {}).await?;
+        Ok(directory.install(made)?)
+    }
+
+    /// Builds the first member beside the present one, if any. `amend` completes its lineage.
+    pub(super) async fn build(
+        self,
+        config: &Config,
+        directory: &DataDir,
+        restored: &StoredState,
+        amend: impl FnOnce(&mut Lineage),
+    ) -> Result<Replacement, RecoverError> {
         // A restore lists this member alone. Another ID would leave that one among the removed members.
         let listed = stored_membership(restored.membership.clone())?.stored.voter_ids().next();
         let own = listed.map_or_else(|| joining_member_id(&self.peer_urls, self.cluster), MemberId);
@@ -93,13 +106,17 @@ impl NewCluster {
             }
             lineage.record.is_replacement |= self.is_requested;
             lineage.record.identity = lineage.record.identity.or(self.identity);
+            amend(lineage);
         }
         let (peer, last) =
             (Peer { peer_urls: self.peer_urls, ..Peer::default() }, restored.position);
         let last = last.unwrap_or_default();
         let last = make_only_member(&machine, &made, peer, last.term + 1, last).await?;
-        complete(&made, last, Some(self.revision), Some(self.voters_needed))?;
-        Ok(directory.install(made)?)
+        let raised = (self.revision > restored.revision).then_some(self.revision);
+        complete(&made, last, raised, Some(self.voters_needed))?;
+        let begun = Backend::look(&made.database_directory())?.unwrap_or_default();
+        made.set_boot_record(BootRecord::Restored, &begun.auth_revision.to_string())?;
+        Ok(made)
     }
 }
 
@@ -255,15 +272,26 @@ pub(super) fn load(
     let backend = Backend::open(BackendOptions::new(directory))?;
     let store = SharedStore::new(backend.load(options.clone())?, Arc::new(backend.clone()));
     let membership = stored_membership(backend.membership())?;
-    Ok(Arc::new(MachineState::new(
-        Arc::new(store),
+    Ok(offline_machine(backend, Arc::new(store), membership, own, options))
+}
+
+/// The state machine of member `own` while raft does not run. `store` and `membership` are those of `backend`.
+pub(super) fn offline_machine(
+    backend: Backend,
+    store: Arc<SharedStore>,
+    membership: ClusterMembership,
+    own: MemberId,
+    options: store::Options,
+) -> Arc<MachineState> {
+    Arc::new(MachineState::new(
+        store,
         options,
         backend,
         Waiters::new(own),
         Arc::new(NoopHooks),
         membership,
         Arc::new(SnapshotTrigger::new(u64::MAX, 0)),
-    )))
+    ))
 }
 
 /// Applies a membership with only the member of `made` after `last`, and closes the database. Returns that entry's ID.

@@ -6,9 +6,9 @@ use health::quorum_size;
 use store::MemberId;
 
 use super::{BootInputs, ClusterRecord, JoinAction, JoinInputs};
+use crate::bootstrap::config::BootstrapPolicy;
 use crate::bootstrap::join::loss::{Absentee, absent_seed};
 use crate::bootstrap::join::probe::SeedResponse;
-use crate::bootstrap::new_cluster::BootstrapPolicy;
 use crate::model::marker::{Marker, ProcessIdentity};
 use crate::peer::DiskState;
 

@@ -6,8 +6,8 @@ use std::io;
 use storage::{BootRecord, DataDir, Identity};
 use store::MemberId;
 
-use super::error::StartError;
 use crate::bootstrap::config::Config;
+use crate::bootstrap::error::StartError;
 use crate::model::ids::{cluster_id, initial_member_id};
 use crate::model::marker::Marker;
 use crate::model::types::Peer;
@@ -16,7 +16,7 @@ use crate::model::types::Peer;
 ///
 /// # Errors
 /// If there are other initial members, and the directory was initialized to join and so may not bootstrap.
-pub(super) fn first_membership(
+pub(crate) fn first_membership(
     config: &Config,
     data_dir: &DataDir,
     identity: &Identity,

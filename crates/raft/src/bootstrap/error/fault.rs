@@ -2,8 +2,7 @@
 
 use storage::{BackendError, DataDirError, LogError};
 
-use crate::bootstrap::recovery::RecoverError;
-use crate::bootstrap::start::StartError;
+use super::{RecoverError, StartError};
 use crate::model::waits::Advice;
 
 /// Why a member does not start, classified by remedy.

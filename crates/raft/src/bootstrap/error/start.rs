@@ -5,8 +5,7 @@ use std::io;
 use store::MemberId;
 use thiserror::Error;
 
-use crate::bootstrap::recovery::RecoverError;
-use crate::bootstrap::start_fault::StartFault;
+use super::{RecoverError, StartFault};
 use crate::peer::DiscoverError;
 
 /// Why a member does not start. Each variant displays as one line for the operator.

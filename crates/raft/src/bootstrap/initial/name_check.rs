@@ -4,15 +4,15 @@ use std::time::Duration;
 
 use store::MemberId;
 
-use super::error::StartError;
-use super::initial_cluster::initial_members_of;
+use super::members::initial_members_of;
 use crate::bootstrap::config::Config;
+use crate::bootstrap::error::StartError;
 use crate::model::member_info::MemberInfo;
 use crate::model::url_match::match_urls;
 
 /// If this member was renamed, gives its advertised URLs to the member that is listed with another spelling of them.
 /// [`check_name`] can then tell by text whether this member is at its own address, another member's, or a new one.
-pub(super) async fn respell_if_renamed(
+pub(crate) async fn respell_if_renamed(
     config: &Config,
     own: MemberId,
     mut members: Vec<MemberInfo>,

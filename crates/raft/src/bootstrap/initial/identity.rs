@@ -5,16 +5,15 @@ use std::time::Duration;
 use storage::{DataDir, Identity};
 use store::MemberId;
 
-use super::error::StartError;
-use super::initial_cluster::{initial_member_identity, other_members};
-use crate::bootstrap::config::Config;
-use crate::bootstrap::new_cluster::BootstrapPolicy;
+use super::members::{initial_member_identity, other_members};
+use crate::bootstrap::config::{BootstrapPolicy, Config};
+use crate::bootstrap::error::StartError;
 use crate::model::url::PeerAddress;
 use crate::model::url_match::{DNS_WAIT, UrlMismatch, match_urls};
 use crate::peer::{Discovered, DiscoveredMember, discover, discover_at};
 
 /// Creates the identity of a new data directory. It is durable before raft writes anything.
-pub(super) async fn new_identity(
+pub(crate) async fn new_identity(
     config: &Config,
     data_dir: &DataDir,
 ) -> Result<Identity, StartError> {

@@ -1,10 +1,14 @@
 //! The configuration of a node.
 
+mod join;
+
 use std::path::PathBuf;
 use std::time::Duration;
 
-use crate::bootstrap::join::{BootSettings, JoinSettings};
-use crate::bootstrap::new_cluster::BootstrapPolicy;
+pub use self::join::{
+    Backup, BackupOwner, Backups, BootSettings, BootstrapPolicy, JoinSettings, RestartCause,
+    RestoreKind, RestoreSource,
+};
 use crate::model::controller_config::ControllerConfig;
 use crate::model::observers::Observers;
 use crate::peer::{Dialer, PeerListener};
