@@ -62,11 +62,16 @@ fn demands_certificates(side: &Side) -> bool {
 
 /// Whether the member joins by itself, and has neither a password nor a peer certificate that is verified.
 pub(super) fn rejoins_without_proof(config: &Config) -> bool {
+    (config.join.is_some() || config.boot.is_on) && !has_join_proof(config)
+}
+
+/// Whether the member has a password or a verified peer certificate with which to join a closed cluster.
+pub(super) fn has_join_proof(config: &Config) -> bool {
     let has_password =
         config.auth.root_password.is_some() || config.auth.join_password_file.is_some();
     let has_certificate = config.certificates.peer.as_ref().is_some_and(demands_certificates)
         && config.urls.advertise_peer.iter().all(Url::speaks_tls);
-    (config.join.is_some() || config.boot.is_on) && !has_password && !has_certificate
+    has_password || has_certificate
 }
 
 /// The ports that other machines reach without a certificate.

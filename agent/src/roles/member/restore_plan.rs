@@ -78,13 +78,14 @@ pub fn advice(plan: &RestorePlan, predecessor: &Predecessor) -> String {
     }
     if !plan.unreached.is_empty() {
         let risk = if predecessor.may_go_on {
-            "they are a quorum and may still accept writes, so stop them first. If they return with newer writes, you \
+            "they may be a quorum that still accepts writes, so stop them first. If they return with newer writes, you \
              must choose a side"
         } else {
             "they rejoin when they return"
         };
         sentences.push(format!("No response from {}; {risk}", plan.unreached.join(", ")));
     }
+    sentences.extend(plan.warnings.iter().map(|warning| format!("Warning: {warning}")));
     sentences.join(". ")
 }
 

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::UNIX_EPOCH;
 
+use anyhow::{Context, ensure};
 use backup::{InitialCluster, Restore};
 use futures::FutureExt;
 use host::task::{blocking, spawn_blocking};
@@ -13,11 +14,14 @@ use storage::DataDir;
 use super::probes::Probes;
 use super::restart::Restart;
 use super::restore_plan::{self, Subject};
-use super::settings;
 use super::start::Running;
+use super::{peer_trust, settings};
 use crate::config::Config;
 use crate::member::lifecycle::{Lifecycle, RestoreError, RestoreOrder, RestoreOutcome, State};
 use crate::process::signals::Signals;
+
+/// The disk space that a staged snapshot leaves to a member that serves, and to the new member's log.
+const SPARE_BYTES: u64 = 64 << 20;
 
 /// A restore that the operator has confirmed, with its verified data.
 pub struct Confirmed {
@@ -64,7 +68,8 @@ async fn plan(
     }
     let staging = spawn_blocking({
         let (request, config) = (request.clone(), config.clone());
-        move || stage(&request, &config)
+        let is_running = lifecycle.member().is_some();
+        move || stage(&request, &config, is_running)
     });
     let (staged, restored) = staging
         .await
@@ -73,7 +78,10 @@ async fn plan(
     // After the staging, which may take minutes.
     let predecessor = match lifecycle.member().map(|member| member.node.clone()) {
         Some(node) => node.predecessor().await?,
-        None => Predecessor::of_waiting(lifecycle.surroundings())?,
+        None => Predecessor::of_waiting(
+            lifecycle.surroundings(),
+            lifecycle.stage().state == State::Refused,
+        )?,
     };
     let source = describe(request, &staged, &restored, &predecessor);
     let subject = Subject {
@@ -85,6 +93,18 @@ async fn plan(
     if request.confirm.as_ref().is_some_and(|token| !subject.is_confirmed_by(token, received_s)) {
         return Err(RestoreError::PlanChanged);
     }
+    let mut warnings = restored.warnings;
+    let has_others = !predecessor.reached.is_empty() || !predecessor.unreached.is_empty();
+    if (restored.has_auth || restored.v2.has_auth)
+        && has_others
+        && !peer_trust::has_join_proof(config)
+    {
+        warnings.push(
+            "the snapshot has authentication enabled, so the other members rejoin only with --join-password-file, a \
+             verified peer certificate or --join-without-proof"
+                .to_owned(),
+        );
+    }
     let quota_bytes = settings::limits(config).quota_bytes;
     let mut plan = RestorePlan {
         advice: String::new(),
@@ -94,7 +114,7 @@ async fn plan(
         source,
         reached: restore_plan::names(&predecessor.reached),
         unreached: restore_plan::names(&predecessor.unreached),
-        warnings: restored.warnings,
+        warnings,
         confirmation: subject.confirmation(host::unix_time_s()),
     };
     plan.advice = restore_plan::advice(&plan, &predecessor);
@@ -105,6 +125,7 @@ async fn plan(
 fn stage(
     request: &RestoreRequest,
     config: &Config,
+    is_running: bool,
 ) -> anyhow::Result<(StagedData, backup::Restored)> {
     let urls = settings::texts(&config.urls.advertise_peer);
     let list = Vec::from_iter(urls.iter().map(|url| format!("{}={url}", config.name))).join(",");
@@ -121,6 +142,19 @@ fn stage(
         skip_hash_check: request.skip_hash_check,
         bump_revision: None,
     };
+    if is_running {
+        let file = std::fs::metadata(&request.file)
+            .with_context(|| format!("cannot read {}", request.file.display()))?;
+        let disk = restore.data_dir.parent().unwrap_or(&config.data_dir);
+        let missing_bytes =
+            (file.len() + SPARE_BYTES).saturating_sub(host::files::free_bytes(disk));
+        ensure!(
+            missing_bytes == 0,
+            "not enough disk space in {}: the restored data needs {} MiB more beside the member's",
+            disk.display(),
+            missing_bytes.div_ceil(1 << 20)
+        );
+    }
     let restored = restore.run()?;
     Ok((StagedData::read(&config.data_dir)?, restored))
 }

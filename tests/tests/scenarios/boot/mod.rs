@@ -95,6 +95,7 @@ fn register_losses(list: &mut List) {
     cases!(
         list.run(66),
         restore_in_place::members_under_load_stop_for_a_restore_and_rejoin,
+        restore_in_place::stopped_members_stay_stopped_while_one_hangs,
         restore_in_place::members_resume_if_the_restoring_one_is_killed
     );
 }

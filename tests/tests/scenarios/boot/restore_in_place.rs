@@ -55,6 +55,21 @@ pub async fn members_under_load_stop_for_a_restore_and_rejoin(kubelet: Kubelet) 
     await_restored(&kubelet, &pods, &before).await;
 }
 
+/// The restoring member waits for the hung one, while the others restart and ask it about its state.
+pub async fn stopped_members_stay_stopped_while_one_hangs(kubelet: Kubelet) {
+    let (pods, before) = saved_cluster(&kubelet).await;
+    kubelet.expect_new_cluster(SurvivingWrites::UpTo(before.revision));
+    pods[2].pause();
+    let restored = restore(&pods[0]).await;
+    assert!(
+        String::from_utf8_lossy(&restored.stdout).contains("has not confirmed"),
+        "{restored:?}"
+    );
+    assert!(!pods[1].whole_log().contains("resuming"), "{}", pods[1].whole_log());
+    pods[2].resume();
+    await_restored(&kubelet, &pods, &before).await;
+}
+
 pub async fn members_resume_if_the_restoring_one_is_killed(kubelet: Kubelet) {
     let (pods, before) = saved_cluster(&kubelet).await;
     let crash_at = async |point| {

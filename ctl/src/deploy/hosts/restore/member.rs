@@ -10,6 +10,7 @@ use crate::deploy::hosts::deployment::Deployment;
 use crate::deploy::hosts::preflight::stages_package;
 use crate::deploy::hosts::remote::Remote;
 use crate::deploy::hosts::remote::admin::{MemberState, Planned, Status};
+use crate::deploy::hosts::remote::services::Activity;
 use crate::deploy::hosts::settings::Start;
 use crate::deploy::hosts::steps::Executor;
 use crate::deploy::hosts::survey::{Report, Survey};
@@ -48,29 +49,40 @@ pub async fn plan_if_running<'a>(
     }
 }
 
-/// Starts the members that are off, and restarts those that have got another release.
-pub async fn start_all(executor: &mut Executor<'_>) -> Result<(), Failure> {
+/// Starts the members that are off, and restarts those that have got another release. Returns whether any runs then.
+pub async fn start_all(executor: &mut Executor<'_>) -> Result<bool, Failure> {
     let (survey, wait) = (executor.survey, executor.deployment.options.wait);
     for report in survey.wanted() {
         if report.facts.member.status.is_none() || stages_package(executor.deployment, report) {
             executor.start(report, Start::Join).await?;
         }
     }
-    let mut deadline = Deadline::after(wait);
+    let (mut deadline, mut any_runs) = (Deadline::after(wait), false);
     for report in survey.wanted() {
-        // A member that cannot start with its data does not prevent the restore.
-        loop {
-            let member = report.remote.member_facts().await?;
-            let is_failing = member.status.is_none() && member.service.restarts > 0;
-            if !is_loading(member.status.as_ref())
-                || is_failing
-                || !deadline.pause(&member.condition()).await
-            {
-                break;
-            }
+        any_runs |= await_loaded(&report.remote, &mut deadline).await?.is_some();
+    }
+    Ok(any_runs)
+}
+
+/// Waits until the member runs, waits or has failed. Returns its cluster ID if it runs.
+pub async fn await_loaded(
+    remote: &Remote,
+    deadline: &mut Deadline,
+) -> Result<Option<String>, Failure> {
+    loop {
+        let member = remote.member_facts().await?;
+        let is_off = matches!(member.service.activity, Activity::Stopped | Activity::Failed);
+        let is_down = member.status.is_none() && (is_off || member.service.restarts > 0);
+        if !is_loading(member.status.as_ref())
+            || is_down
+            || !deadline.pause(&member.condition()).await
+        {
+            return Ok(member
+                .status
+                .filter(|status| runs(Some(status)))
+                .and_then(|status| status.cluster_id));
         }
     }
-    Ok(())
 }
 
 /// The plan of a running member or, if none runs, of the waiting member that has the snapshot.

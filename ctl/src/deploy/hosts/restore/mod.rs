@@ -7,14 +7,17 @@ mod member;
 mod selection;
 mod source;
 
+use std::time::{Duration, Instant};
+
 use futures::future::join_all;
 use json_types::restore::RestorePlan;
 
 use super::checks::{self, Etcd};
 use super::console::{failure, say, warn};
+use super::deadline::Deadline;
 use super::deployment::Deployment;
 use super::plan::Departing;
-use super::remote::admin::{MemberList, MemberState};
+use super::remote::admin::MemberList;
 use super::remote::services::Activity;
 use super::remote::{DATA, SPARE_BYTES};
 use super::settings::Start;
@@ -30,6 +33,9 @@ pub use source::Source;
 
 /// With this much free space beyond four databases, a staged snapshot does not make the backup service delete anything.
 const AMPLE_BYTES: u64 = 2 << 30;
+
+/// A plan that is younger than this is confirmed without verifying the snapshot again. Its token lasts for 15 minutes.
+const PLAN_AGE_MAX: Duration = Duration::from_mins(5);
 
 /// Restores, and then applies the file.
 pub async fn run(
@@ -73,8 +79,19 @@ pub async fn resume(deployment: &mut Deployment, survey: Survey) -> Result<Surve
     }
     checks::check_hosts(deployment, &survey, Etcd::Obstacle).await?;
     let source = survey.of(&pending.source);
-    if !pending.is_cleared && !source.is_some_and(|report| has_restored(deployment, report)) {
-        say("A restore was interrupted. It is canceled; run cluster restore again if you need it.");
+    let is_restored = match source {
+        Some(report) if !pending.is_cleared => {
+            let found =
+                member::await_loaded(&report.remote, &mut Deadline::after(deployment.options.wait))
+                    .await?;
+            found.is_some() && found != deployment.state.cluster_id
+        }
+        _ => pending.is_cleared,
+    };
+    if !is_restored {
+        say(
+            "A restore was interrupted, and is not continued. If the data is still the old one, run cluster restore again.",
+        );
         if let Some(report) = source {
             report.remote.cancel_restore().await?;
         }
@@ -87,15 +104,6 @@ pub async fn resume(deployment: &mut Deployment, survey: Survey) -> Result<Surve
     preflight::run(deployment, &survey, &Vec::from_iter(survey.wanted())).await?;
     finish(&mut Executor::new(deployment, &survey)).await?;
     Survey::take(deployment).await
-}
-
-/// Whether the member has another cluster than the recorded one, or is starting and may have.
-fn has_restored(deployment: &Deployment, report: &Report) -> bool {
-    let Some(status) = &report.facts.member.status else { return false };
-    match &status.cluster_id {
-        Some(id) => Some(id) != deployment.state.cluster_id.as_ref(),
-        None => status.state == MemberState::Starting,
-    }
 }
 
 /// Stages the snapshot, asks, and has a member restore it.
@@ -114,22 +122,31 @@ async fn restore_snapshot(executor: &mut Executor<'_>, source: &Source) -> Resul
         wanted.remote.check_space(DATA, needed_bytes, "the restore").await?;
     }
     let (holder, shown) = member::plan_if_running(executor.deployment, survey, holder).await?;
+    let shown_at = Instant::now();
     risks.extend(describe(survey, &what, shown.as_ref()));
     risks.extend(survey.departing(executor.deployment).iter().map(Departing::risk));
     confirm_and_install(executor, &risks).await?;
 
     generation::publish_file(executor.deployment, survey).await?;
-    for departing in survey.departing(executor.deployment) {
-        if let Some(host) = &departing.host {
-            executor.retire(host).await?;
-        }
-    }
     // A member that runs is stopped by the restore, and its writes are covered by the confirmation.
-    member::start_all(executor).await?;
+    if !member::start_all(executor).await? {
+        // A waiting member restores only if no other runs.
+        retire_departing(executor).await?;
+    }
     let (holder, plan) = match shown {
-        Some(plan) => (holder, plan),
-        None => member::await_plan(executor.deployment, survey, holder).await?,
+        Some(plan) if shown_at.elapsed() < PLAN_AGE_MAX => (holder, plan),
+        shown => {
+            let (holder, plan) = member::await_plan(executor.deployment, survey, holder).await?;
+            if shown.is_some_and(|shown| shown.cluster_id != plan.cluster_id) {
+                return Err(failure(
+                    "the cluster was replaced meanwhile; run quoratectl cluster restore again",
+                ));
+            }
+            (holder, plan)
+        }
     };
+    // Before the restore, because they would join the new cluster.
+    retire_departing(executor).await?;
     let source = holder.host().clone();
     say(&format!("Restoring on {source}"));
     executor.deployment.state.restore = Some(PendingRestore { source, is_cleared: false });
@@ -138,6 +155,15 @@ async fn restore_snapshot(executor: &mut Executor<'_>, source: &Source) -> Resul
     let source = holder.host().clone();
     executor.deployment.state.restore = Some(PendingRestore { source, is_cleared: true });
     executor.deployment.save()
+}
+
+async fn retire_departing(executor: &mut Executor<'_>) -> Result<(), Failure> {
+    for departing in executor.survey.departing(executor.deployment) {
+        if let Some(host) = &departing.host {
+            executor.retire(host).await?;
+        }
+    }
+    Ok(())
 }
 
 /// What the operator is asked about. `what` names the source.
@@ -222,6 +248,10 @@ async fn finish(executor: &mut Executor<'_>) -> Result<(), Failure> {
         }
     }
     let status = waits::for_member(&source.remote, Goal::Serving, wait).await?;
+    if executor.deployment.file.authentication {
+        // Not left to `up`, which does nothing while another member has a problem.
+        source.remote.enable_authentication().await?;
+    }
     executor.deployment.state.restore = None;
     executor.deployment.state.note_cluster(&status);
     generation::publish_state(executor.deployment, survey).await?;
