@@ -16,7 +16,7 @@ fn describe_restriction(restriction: Restriction) -> &'static str {
         Restriction::Corrupt => "has a CORRUPT alarm",
         Restriction::ClusterCorrupt => "sees a CORRUPT alarm for the whole cluster",
         Restriction::Forked => "is on the side of a fork that has no quorum",
-        Restriction::Conceded => "is in a cluster that gives way to an older one",
+        Restriction::Conceded => "is in a cluster over which an operator has chosen an older one",
         Restriction::DiskFull => "has a full disk",
         Restriction::DiskStalled => "has a stalled disk",
         Restriction::Lagging => "lags",
