@@ -82,6 +82,9 @@ _quorate() {
             quorate__subcmd__admin,reset-password)
                 cmd="quorate__subcmd__admin__subcmd__reset__subcmd__password"
                 ;;
+            quorate__subcmd__admin,restore)
+                cmd="quorate__subcmd__admin__subcmd__restore"
+                ;;
             quorate__subcmd__admin,snapshot)
                 cmd="quorate__subcmd__admin__subcmd__snapshot"
                 ;;
@@ -997,7 +1000,7 @@ _quorate() {
             return 0
             ;;
         quorate__subcmd__admin)
-            opts="-h --socket --timeout-s --help status snapshot leave remove compact defragment usage limit disarm reset-password auth confirm-move choose lost-keys recover lock"
+            opts="-h --socket --timeout-s --help status snapshot leave remove compact defragment usage limit disarm reset-password auth confirm-move choose lost-keys recover restore lock"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -1475,6 +1478,36 @@ _quorate() {
                 return 0
             fi
             case "${prev}" in
+                --socket)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --timeout-s)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        quorate__subcmd__admin__subcmd__restore)
+            opts="-h --confirm --skip-hash-check --bump-revision --socket --timeout-s --help"
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                --confirm)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --bump-revision)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
                 --socket)
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0

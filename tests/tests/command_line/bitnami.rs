@@ -137,7 +137,7 @@ async fn snapshot_with_password(server: &Server) -> Vec<u8> {
     member.set_env("ETCD_ROOT_PASSWORD", "retired");
     member.start();
     log_in(member, "retired").await;
-    let mut save = Process::command(&server.path.with_file_name("quoratectl"));
+    let mut save = Process::command(server.path.with_file_name("quoratectl"));
     save.args(["--endpoints", &member.client_url(), "--user=root:retired", "snapshot", "save"]);
     let output = save.arg(&file).output().unwrap();
     assert!(output.status.success(), "{output:?}");
