@@ -146,10 +146,8 @@ impl History {
 
     /// The difference of two change counts of cluster `name`, without the jumps of its forks.
     fn writes_between(&self, name: Name, from: u64, to: u64) -> u64 {
-        // Half of a jump tells the counts before it from those after it: `end` lacks the entries that were not applied.
         let is_between = |fork: &&Fork| {
-            let middle = fork.end.committed.change + fork.skipped / 2;
-            fork.cluster_id == name.cluster_id() && (from..to).contains(&middle)
+            fork.cluster_id == name.cluster_id() && (from..to).contains(&fork.middle())
         };
         let skipped: u64 = self.forks.iter().filter(is_between).map(|fork| fork.skipped).sum();
         to.saturating_sub(from).saturating_sub(skipped)
@@ -157,13 +155,22 @@ impl History {
 
     /// How much this history has of a copy of cluster `name` that ends at `last` and has come through `known_forks`.
     fn share_of(&self, name: Name, last: Mark, known_forks: &[Fork]) -> Option<Mark> {
-        let is_missed =
-            |fork: &&Fork| fork.cluster_id == name.cluster_id() && !known_forks.contains(fork);
+        // Release 0.6 drops the forks of a record that it stores.
+        let lacks = |forks: &[Fork], end: Mark, fork: &Fork| {
+            let has_passed = forks.contains(fork) || (forks.is_empty() && fork.precedes(end));
+            fork.cluster_id == name.cluster_id() && !has_passed
+        };
+        let is_missed = |fork: &&Fork| lacks(known_forks, last, fork);
         let End { last: end, committed } = if let Some(fork) = self.forks.iter().find(is_missed) {
             fork.end
         } else if self.ancestry.name().matches(name) {
-            // A cluster has all its acknowledged writes, even if the member that reports lags.
-            return Some(last);
+            // A cluster has all its acknowledged writes, even if the member that reports lags, but not those of a member
+            // that was forced without it.
+            let is_unknown =
+                |fork: &&Fork| fork.precedes(last) && lacks(&self.forks, self.last_write, fork);
+            return Some(
+                known_forks.iter().find(is_unknown).map_or(last, |fork| fork.end.committed),
+            );
         } else {
             self.ancestry.ancestor(name)?.end?
         };

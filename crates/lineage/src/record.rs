@@ -43,6 +43,18 @@ pub(crate) struct Fork {
     pub(crate) skipped: u64,
 }
 
+impl Fork {
+    /// Half of the jump tells the change counts before it from those after it: `end` lacks the entries that were not applied.
+    pub(crate) fn middle(&self) -> u64 {
+        self.end.committed.change + self.skipped / 2
+    }
+
+    /// Whether a history that ends at `last` has come through a jump, and so through this fork unless it has its own.
+    pub(crate) fn precedes(&self, last: Mark) -> bool {
+        self.skipped > 0 && last.change > self.middle()
+    }
+}
+
 /// No client has written since `last_write`, as long as the change count is `until`. Only changes that no client has
 /// asked for update this, so it costs an ordinary write nothing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

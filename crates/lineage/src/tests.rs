@@ -208,3 +208,30 @@ fn the_jump_after_a_fork_counts_as_no_writes() {
         assert_eq!(forced.history(1, at(change)).unshared_with(&restored).writes, writes);
     }
 }
+
+#[test]
+fn forced_member_keeps_its_writes_if_the_others_went_on() {
+    let mut forced = root(1);
+    forced.fork(OLD, End { last: mark(2, 10), committed: mark(2, 10) });
+    forced.note_jump(JUMP);
+    let forced = forced.history(OLD, mark(50, JUMP + 13));
+    let meeting = forced.weigh(&root(1).history(OLD, mark(3, 40)));
+    assert_eq!((meeting.outcome, meeting.own.writes), (Outcome::Hold, 3));
+
+    // A member of the forced cluster whose record was stored by release 0.6.
+    let forgetful = root(1).history(OLD, mark(50, JUMP + 12));
+    assert_eq!(forced.weigh(&forgetful).outcome, Outcome::Join);
+    assert_eq!(forgetful.weigh(&forced).outcome, Outcome::Join);
+}
+
+#[test]
+fn restore_that_has_ended_a_cluster_covers_its_unacknowledged_writes() {
+    let mut record = recovered();
+    record.discard(HexId(OLD), 2, true);
+    let restored = newer(&record, 0);
+    assert_eq!(outcome(mark(2, 20), &restored).unwrap().0, Outcome::Join);
+
+    let mut forced = root(1);
+    forced.fork(OLD, End { last: mark(2, 12), committed: mark(2, 12) });
+    assert_eq!(forced.history(OLD, mark(50, 20)).weigh(&restored).outcome, Outcome::Hold);
+}

@@ -227,8 +227,9 @@ impl JoinProcedure<'_> {
         }
         let may_lack_writes = |peer: &SeedResponse, cluster_id: u64| {
             let is_other = peer.found.cluster != cluster_id;
-            let is_forced =
-                facts.state != DirectoryState::Valid && peer.found.history().was_forced();
+            // A removed member may itself have been forced.
+            let is_forced = facts.state == DirectoryState::Removed
+                || (facts.state != DirectoryState::Valid && peer.found.history().was_forced());
             !peer.found.members.is_empty() && (is_other || is_forced)
         };
         if let Some(Identity { cluster_id, .. }) = identity

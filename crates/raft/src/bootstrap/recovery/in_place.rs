@@ -300,6 +300,12 @@ impl Succession {
     /// Lets the old members rejoin, and records which of their writes the operator has given up.
     fn amend(&self, lineage: &mut Lineage) {
         lineage.missing.clone_from(&self.missing);
+        if !self.superseded.is_empty() {
+            // The snapshot may be that of a cluster which goes on, as in a drill.
+            for ancestor in &mut lineage.record.ancestors {
+                ancestor.is_copied = !self.superseded.contains(&ancestor.cluster_id.0);
+            }
+        }
         let restored = lineage.record.history(self.cluster, Mark::default());
         let lost = |old: &History| (old.unshared_with(&restored).writes, old.ancestry.cluster_id);
         if let Some((writes, cluster_id)) =
