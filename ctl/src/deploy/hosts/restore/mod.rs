@@ -61,7 +61,7 @@ pub async fn run(
     join_all(survey.wanted().map(|report| report.remote.discard_snapshot())).await;
     if let Err(error) = outcome {
         preflight::clean_up(&survey).await;
-        join_all(endangered_stores(&survey).map(|report| report.remote.resume_backups())).await;
+        join_all(backing_up(&survey).map(|report| report.remote.resume_backups())).await;
         return Err(error);
     }
     finish(&mut executor).await?;
@@ -147,6 +147,10 @@ async fn restore_snapshot(executor: &mut Executor<'_>, source: &Source) -> Resul
     };
     // Before the restore, because they would join the new cluster.
     retire_departing(executor).await?;
+    // `up` starts them again with the store that the new cluster may write to, and they back it up at once.
+    for report in backing_up(survey) {
+        report.remote.pause_backups().await?;
+    }
     let source = holder.host().clone();
     say(&format!("Restoring on {source}"));
     executor.deployment.state.restore = Some(PendingRestore { source, is_cleared: false });
@@ -186,10 +190,12 @@ fn describe(survey: &Survey, what: &str, plan: Option<&RestorePlan>) -> Vec<Stri
 /// The hosts whose backup service would make up for a staged snapshot by deleting the backups to choose from.
 fn endangered_stores(survey: &Survey) -> impl Iterator<Item = &Report> {
     let ample_bytes = AMPLE_BYTES + survey.view().map_or(0, |view| view.in_use_bytes * 4);
-    survey.wanted().filter(move |report| {
-        report.facts.backup_service.is_in_service()
-            && report.facts.disks.data_free_bytes < ample_bytes
-    })
+    backing_up(survey).filter(move |report| report.facts.disks.data_free_bytes < ample_bytes)
+}
+
+/// The hosts whose backup service ran when the command began.
+fn backing_up(survey: &Survey) -> impl Iterator<Item = &Report> {
+    survey.wanted().filter(|report| report.facts.backup_service.is_in_service())
 }
 
 /// In a copy of a live cluster's directory with other hosts, a restore would retire the live hosts.
