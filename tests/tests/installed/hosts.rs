@@ -106,7 +106,7 @@ async fn hosts_recover_from_quorum_loss_and_from_the_loss_of_all_data() {
     lab.refuses("quoratectl cluster recover", "confirm with --yes");
     assert!(lab.run("quoratectl cluster recover --yes").contains("Replace the lost hosts"));
     lab.apply(&[1, 2, 4]);
-    lab.run("ip link set host3 up; ip neighbour flush all; quoratectl cluster up; ssh root@10.0.0.3 '! systemctl is-active quorate'");
+    lab.run("ip link set host3 up; ip neighbour flush all; quoratectl cluster up --yes; ssh root@10.0.0.3 '! systemctl is-active quorate'");
     lab.run("no_write_is_lost");
 
     // Only this host's store has the last key.
