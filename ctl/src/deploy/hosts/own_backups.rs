@@ -48,12 +48,22 @@ impl OwnCluster {
         let is_unrelated = theirs.is_certainly_unrelated_to(&self.ancestry);
         match theirs.relation_to(&self.ancestry) {
             Relation::Same => Kinship::Own,
-            Relation::Descendant if !self.is_current => Kinship::Own,
+            Relation::Descendant if !self.is_current && !self.was_restored_into(&theirs) => {
+                Kinship::Own
+            }
             // A restore from another cluster's snapshot changes the identity, but not whose backups these are.
             _ if self.former_ids.contains(&id) && id != self.ancestry.cluster_id.0 => Kinship::Own,
             _ if is_unrelated => Kinship::Unrelated,
             _ => Kinship::Possible,
         }
+    }
+
+    /// Whether a restore lies between this cluster and `descendant`, which may then be a drill. A snapshot has no log position.
+    fn was_restored_into(&self, descendant: &Ancestry) -> bool {
+        let ancestors = descendant.ancestors.iter();
+        let since =
+            ancestors.skip_while(|ancestor| ancestor.cluster_id != self.ancestry.cluster_id);
+        since.filter_map(|ancestor| ancestor.end).any(|end| end.last.position.is_none())
     }
 }
 
@@ -63,12 +73,25 @@ fn parse_id(text: &str) -> Option<u64> {
 
 #[cfg(test)]
 mod tests {
-    use lineage::HexId;
+    use lineage::{End, HexId, Mark};
 
     use super::*;
 
     fn ancestry(id: u64, identity: u64, parents: &[u64]) -> Ancestry {
         Ancestry { identity: Some(HexId(identity)), ..Ancestry::of_ids(id, parents) }
+    }
+
+    #[test]
+    fn unrecorded_recovery_is_this_cluster_and_a_restored_copy_is_not() {
+        let own =
+            OwnCluster { ancestry: ancestry(2, 9, &[]), former_ids: vec![2], is_current: false };
+        for (position, expected) in [(Some((3, 40)), Kinship::Own), (None, Kinship::Possible)] {
+            let (mut theirs, last) = (ancestry(4, 9, &[2]), Mark { position, ..Mark::default() });
+            theirs.ancestors[0].end = Some(End { last, committed: last });
+            let backup =
+                Backup { cluster_id: "4".to_owned(), lineage: Some(theirs), ..Backup::default() };
+            assert_eq!(own.kinship(&backup), expected);
+        }
     }
 
     #[test]
