@@ -68,7 +68,7 @@ pub(crate) struct Quiet {
 pub(crate) struct Discard {
     pub(crate) cluster_id: HexId,
     pub(crate) writes: u64,
-    /// That cluster has lost its quorum for good with these writes, so it has acknowledged no further ones.
+    /// That cluster has permanently lost its quorum with these writes, so it has acknowledged no further ones.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) has_ended: bool,
 }
