@@ -29,6 +29,8 @@ pub(super) struct Branch {
     live_bytes: u64,
     /// Main revision of the last key creation or deletion. `live` is the key count at this and all later revisions.
     changed: i64,
+    /// No live key has a lower create revision. Deletions do not raise this bound.
+    oldest: i64,
     /// Key counts at revisions before `changed`.
     tally: Box<KeyCountLog>,
 }
@@ -61,6 +63,19 @@ impl Node {
             Self::Leaf(leaf) => leaf.changed(),
             Self::Branch(branch) => branch.changed,
         }
+    }
+
+    fn oldest(&self) -> i64 {
+        match self {
+            Self::Leaf(leaf) => leaf.oldest(),
+            Self::Branch(branch) => branch.oldest,
+        }
+    }
+
+    /// Whether the totals prove that no key of this node passes `filter`.
+    fn is_excluded_by(&self, filter: KeyFilter) -> bool {
+        self.changed() <= filter.main
+            && (self.live() == 0 || self.oldest() >= filter.created_before)
     }
 
     fn set(&mut self, key: &[u8], make: impl FnOnce(Option<&Entry>) -> NewVersion) -> SetOutcome {
@@ -134,6 +149,7 @@ impl Branch {
         let live = children.iter().map(|child| child.node.live()).sum();
         let live_bytes = children.iter().map(|child| child.node.live_bytes(None, None)).sum();
         let changed = children.iter().map(|child| child.node.changed()).max().unwrap_or(0);
+        let oldest = children.iter().map(|child| child.node.oldest()).min().unwrap_or(i64::MAX);
         let mut turns = Vec::new();
         let mut over_leaves = true;
         for child in &children {
@@ -155,6 +171,7 @@ impl Branch {
             live,
             live_bytes,
             changed,
+            oldest,
             tally: Box::new(tally),
         }
     }
@@ -213,7 +230,7 @@ impl Branch {
                 }
                 _ => {
                     path.push(children);
-                    return Leaves { path, skips_deleted: false };
+                    return Leaves { path, filter: None };
                 }
             }
         }
@@ -230,6 +247,7 @@ impl Branch {
         self.live_bytes -= child.live_bytes(None, None);
         let mut outcome = child.set(key, make);
         self.live_bytes += child.live_bytes(None, None);
+        self.oldest = self.oldest.min(child.oldest());
         if let Some(turn) = outcome.turn {
             self.tally.record(turn, self.live);
             self.live = turn.applied_to(self.live);
@@ -237,6 +255,7 @@ impl Branch {
         }
         if let Some(node) = outcome.right.take() {
             self.live_bytes += node.live_bytes(None, None);
+            self.oldest = self.oldest.min(node.oldest());
             let from = node.first_key();
             assert!(self.children[position].from < from, "the index's separators are out of order");
             self.children.insert(position + 1, Child { from, node });
@@ -364,13 +383,25 @@ fn heads_of(children: &[Child]) -> Heads {
 pub(super) struct Leaves<'a> {
     /// The unvisited children on each level, starting with the root.
     path: Vec<std::slice::Iter<'a, Child>>,
-    skips_deleted: bool,
+    filter: Option<KeyFilter>,
+}
+
+/// Selects the keys that existed at revision `main` and have a create revision below `created_before`.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct KeyFilter {
+    pub main: i64,
+    pub created_before: i64,
+}
+
+impl KeyFilter {
+    /// The keys that exist now.
+    pub const LIVE: Self = Self { main: i64::MAX, created_before: i64::MAX };
 }
 
 impl Leaves<'_> {
-    /// Skips every leaf and branch in which no key exists now.
-    pub fn with_live_keys(self) -> Self {
-        Self { skips_deleted: true, ..self }
+    /// Skips leaves and branches whose totals show that no key passes `filter`.
+    pub fn narrowed_by(self, filter: KeyFilter) -> Self {
+        Self { filter: Some(filter), ..self }
     }
 }
 
@@ -380,7 +411,8 @@ impl<'a> Iterator for Leaves<'a> {
     fn next(&mut self) -> Option<&'a Leaf> {
         loop {
             match self.path.last_mut()?.next() {
-                Some(Child { node, .. }) if self.skips_deleted && node.live() == 0 => {}
+                Some(Child { node, .. })
+                    if self.filter.is_some_and(|filter| node.is_excluded_by(filter)) => {}
                 Some(Child { node: Node::Leaf(leaf), .. }) => return Some(leaf),
                 Some(Child { node: Node::Branch(below), .. }) => {
                     self.path.push(below.children.iter());
@@ -404,6 +436,7 @@ impl Branch {
         assert_eq!(self.tally.at(changed), Some(self.live));
         assert_eq!(self.tally.at(i64::MAX), Some(self.live));
         for Child { from, node } in &self.children {
+            assert!(self.oldest <= node.oldest());
             match node {
                 Node::Leaf(leaf) => {
                     assert!(

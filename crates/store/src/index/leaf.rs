@@ -33,6 +33,8 @@ pub(crate) struct Leaf {
     /// Main revision of the last key creation or deletion. `live` is the key count at this and all later revisions.
     /// Overwriting a key does not change it.
     changed: i64,
+    /// No live key has a lower create revision. Deletions do not raise this bound. `None` before the first live key.
+    oldest: Option<i64>,
 }
 
 impl Leaf {
@@ -59,6 +61,11 @@ impl Leaf {
 
     pub fn changed(&self) -> i64 {
         self.changed
+    }
+
+    /// A lower bound for the create revisions of the live keys.
+    pub fn oldest(&self) -> i64 {
+        self.oldest.unwrap_or(i64::MAX)
     }
 
     pub fn position(&self, key: &[u8]) -> Result<usize, usize> {
@@ -174,12 +181,15 @@ impl Leaf {
         self.hot += u32::from(entry.record().is_some());
         self.spare_rows += entry.spare_rows();
         self.changed = self.changed.max(entry.changed());
+        if entry.is_live() {
+            self.oldest = Some(self.oldest().min(entry.create()));
+        }
     }
 
     fn recount(&mut self) {
         self.renew_heads();
         (self.live, self.hot, self.spare_rows, self.changed) = (0, 0, 0, 0);
-        self.live_bytes = 0;
+        (self.live_bytes, self.oldest) = (0, None);
         (0..self.entries.len()).for_each(|position| self.add_totals(position));
     }
 

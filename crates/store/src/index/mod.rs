@@ -13,6 +13,7 @@ mod tally;
 
 pub(crate) use bounds::Bounds;
 use branch::Branch;
+pub(crate) use branch::KeyFilter;
 use entry::PAST_VERSION_BYTES;
 pub(crate) use entry::{At, Entry, NewVersion, Replaced};
 use leaf::Leaf;
@@ -112,10 +113,18 @@ impl Index {
 
     /// The entries of `bounds` whose keys exist now. A long run of deleted keys takes logarithmic time.
     pub fn live_entries<'a>(&'a self, bounds: &'a Bounds) -> impl Iterator<Item = &'a Entry> + 'a {
+        self.entries_for(bounds, KeyFilter::LIVE).filter(|entry| entry.is_live())
+    }
+
+    /// The entries of `bounds` that pass `filter`, and others that share their leaves.
+    pub fn entries_for<'a>(
+        &'a self,
+        bounds: &'a Bounds,
+        filter: KeyFilter,
+    ) -> impl Iterator<Item = &'a Entry> + 'a {
         let leaves =
-            (!bounds.is_empty()).then(|| self.root.leaves_from(&bounds.start).with_live_keys());
-        let entries = leaves.into_iter().flatten().map_while(|leaf| clip(leaf, bounds)).flatten();
-        entries.filter(|entry| entry.is_live())
+            (!bounds.is_empty()).then(|| self.root.leaves_from(&bounds.start).narrowed_by(filter));
+        leaves.into_iter().flatten().map_while(|leaf| clip(leaf, bounds)).flatten()
     }
 
     /// Counts the keys in `bounds` that existed at revision `main`, which must not have been trimmed yet. Takes
@@ -328,7 +337,7 @@ mod tests {
         let mut index = Index::new();
         (0..20_000).for_each(|n| put(&mut index, &key(n), 2));
         (0..20_000).filter(|n| !KEPT.contains(n)).for_each(|n| delete(&mut index, &key(n), 3));
-        assert_eq!(index.root.leaves_from(&[]).with_live_keys().count(), 2);
+        assert_eq!(index.root.leaves_from(&[]).narrowed_by(KeyFilter::LIVE).count(), 2);
 
         for range in [0..20_000, 0..1_000, 1_001..15_000, 1_002..15_001, 15_001..20_000] {
             let bounds = Bounds::new(&key(range.start).into(), &key(range.end).into());
@@ -337,6 +346,22 @@ mod tests {
                 KEPT.into_iter().filter(|n| range.contains(n)).map(key).collect();
             assert_eq!(found, expected, "{range:?}");
         }
+    }
+
+    #[test]
+    fn the_oldest_keys_are_found_without_visiting_younger_ones() {
+        let mut index = Index::new();
+        (0..20_000).for_each(|n| put(&mut index, &key(n), 2 + i64::from(n)));
+        (0..10_000).for_each(|n| delete(&mut index, &key(n), 30_000));
+        let all = everything();
+        let visited = |main, created_before| -> Vec<_> {
+            index.entries_for(&all, KeyFilter { main, created_before }).map(Entry::key).collect()
+        };
+
+        let now = visited(30_000, 10_004);
+        assert!(now.len() <= 2 * LEAF_KEYS_MAX, "{} keys visited", now.len());
+        assert!(now.contains(&&key(10_000)[..]) && now.contains(&&key(10_001)[..]));
+        assert!(visited(29_999, 3).contains(&&key(0)[..]), "a key that was deleted later");
     }
 
     #[test]

@@ -69,6 +69,21 @@ fn ranges_over_many_leaves_match_the_model() {
 }
 
 #[test]
+fn first_rows_in_any_order_match_the_model() {
+    let (member, model) = both(u64::MAX);
+    for (sort_target, sort_order) in (0..5).flat_map(|target| [(target, 1), (target, 2)]) {
+        for (revision, limit) in [(0, 1), (0, 40), (4_500, 3)] {
+            for (max_create_revision, max_mod_revision) in [(0, 0), (700, 0), (0, 3_000)] {
+                let sorted =
+                    RangeRequest { sort_target, sort_order, revision, limit, ..all_keys() };
+                let request = RangeRequest { max_create_revision, max_mod_revision, ..sorted };
+                assert_same(&member, &model, &request);
+            }
+        }
+    }
+}
+
+#[test]
 fn ranges_over_many_leaves_survive_eviction_compaction_and_restart() {
     let (mut member, mut model) = both(20_000);
     assert!(member.store.read(Store::hot_bytes) < 300_000, "one slice at most above the budget");

@@ -1,5 +1,4 @@
-//! Ranges with a sort order or revision bounds: everything is gathered, filtered, sorted and cut,
-//! in that order.
+//! Ranges with a sort order or revision bounds: rows are gathered, filtered, sorted and cut, in that order.
 
 use api::etcdserverpb::RangeRequest;
 use api::etcdserverpb::range_request::{SortOrder, SortTarget};
@@ -8,10 +7,13 @@ use super::candidate::Candidate;
 use super::output::{Output, RowLengths, row_len};
 use super::walk::CHUNK_KEYS_MAX;
 use super::{Stop, View};
-use crate::index::Bounds;
+use crate::index::{Bounds, KeyFilter};
 use crate::read::response::RowList;
 use crate::state::budget::Reservation;
 use crate::state::store::Store;
+
+/// Rows in the first batch. Later batches double, so a small limit narrows the search early.
+const FIRST_BATCH_ROWS: usize = 16;
 
 /// The remaining rows of a response, after sorting and applying the limit.
 pub(super) struct Sorted {
@@ -28,7 +30,7 @@ impl Sorted {
         let budget = view.with(|store| store.response_budget.clone());
         let mut rows = gather(view, request, main, &mut budget.reserve())?;
         sort(&mut rows, request);
-        let limit = usize::try_from(request.limit).ok().filter(|limit| *limit > 0);
+        let limit = limit(request);
         let more = limit.is_some_and(|limit| rows.len() > limit);
         rows.truncate(limit.unwrap_or(usize::MAX));
         rows.shrink_to_fit();
@@ -90,7 +92,12 @@ impl Sorted {
     }
 }
 
-/// The rows that pass the filters, in order of key. `loaded` covers records read from the history.
+fn limit(request: &RangeRequest) -> Option<usize> {
+    usize::try_from(request.limit).ok().filter(|limit| *limit > 0)
+}
+
+/// The rows that pass the filters and may be within the limit. Rows that sort as equal are in order of key. `loaded`
+/// covers records read from the history.
 fn gather<V: View>(
     view: &V,
     request: &RangeRequest,
@@ -101,10 +108,12 @@ fn gather<V: View>(
     let rows_max = rows_max(request);
     let mut rest = Some(Bounds::new(&request.key, &request.range_end));
     let mut gathered = Vec::new();
+    let mut filter = KeyFilter { main, created_before: created_before(request) };
+    let mut batch_rows = FIRST_BATCH_ROWS;
     while let Some(bounds) = rest {
         let (rows, next) = view.with(|store| {
             view.check()?;
-            Ok::<_, Stop>(candidates(store, &bounds, main))
+            Ok::<_, Stop>(candidates(store, &bounds, filter, batch_rows))
         })?;
         for mut row in rows {
             if gathered.len() >= rows_max {
@@ -121,9 +130,41 @@ fn gather<V: View>(
             }
             gathered.push(row);
         }
+        if rows_max == usize::MAX {
+            keep_first_rows(&mut gathered, request, &mut filter);
+        }
         rest = next;
+        batch_rows = (2 * batch_rows).min(super::CHUNK_ROWS_MAX);
     }
     Ok(gathered)
+}
+
+/// The create revision from which the request's upper bounds exclude a key. No key is modified before its creation.
+fn created_before(request: &RangeRequest) -> i64 {
+    let bounds = [request.max_create_revision, request.max_mod_revision];
+    let lowest = bounds.into_iter().filter(|bound| *bound != 0).min();
+    lowest.map_or(i64::MAX, |bound| bound.saturating_add(1))
+}
+
+/// Drops rows that sort behind the limit and one more row, once they are at least half of `rows`. In ascending order
+/// of revisions, also narrows `filter` to the keys that can still sort before the last remaining row.
+fn keep_first_rows(rows: &mut Vec<Candidate>, request: &RangeRequest, filter: &mut KeyFilter) {
+    let Ok(target) = SortTarget::try_from(request.sort_target) else { return };
+    let Some(limit) = limit(request).filter(|limit| *limit < rows.len() / 2) else { return };
+    if target == SortTarget::Key {
+        // The order is descending: an ascending read stops at `rows_max`.
+        rows.drain(..rows.len() - limit - 1);
+        return;
+    }
+    sort(rows, request);
+    rows.truncate(limit + 1);
+    let last = match target {
+        _ if request.sort_order == SortOrder::Descend as i32 => return,
+        SortTarget::Create => rows[limit].create,
+        SortTarget::Mod => rows[limit].revision.main,
+        _ => return,
+    };
+    filter.created_before = filter.created_before.min(last);
 }
 
 /// How many rows to collect in key order. The limit plus one (to compute `more`) suffices if the result is in key
@@ -141,12 +182,17 @@ fn rows_max(request: &RangeRequest) -> usize {
 }
 
 /// Collects one batch under a single lock acquisition. Also returns the range that remains to be read.
-fn candidates(store: &Store, bounds: &Bounds, main: i64) -> (Vec<Candidate>, Option<Bounds>) {
+fn candidates(
+    store: &Store,
+    bounds: &Bounds,
+    filter: KeyFilter,
+    rows_max: usize,
+) -> (Vec<Candidate>, Option<Bounds>) {
     let mut rows = Vec::new();
     let mut rest = None;
-    for (seen, entry) in store.index.entries(bounds).enumerate() {
-        rows.extend(Candidate::new(store, entry, main));
-        if rows.len() >= super::CHUNK_ROWS_MAX || seen >= CHUNK_KEYS_MAX {
+    for (seen, entry) in store.index.entries_for(bounds, filter).enumerate() {
+        rows.extend(Candidate::new(store, entry, filter.main));
+        if rows.len() >= rows_max || seen >= CHUNK_KEYS_MAX {
             rest = (!bounds.single).then(|| bounds.after(entry.key()));
             break;
         }
