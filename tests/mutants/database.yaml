@@ -8,7 +8,7 @@
     ORIGINAL
     if MUTANT {
         self.shared.progress.step();
-        self.shared.state.lock().durable = self.committed;
+        self.shared.state.lock().durable = self.database.position;
         return Ok(());
     }
 
@@ -38,3 +38,28 @@
     self.store.compacted = revision;
   replacement: |-
     if MUTANT && revision > 1 { self.store.compacted = revision - 1; } else { ORIGINAL }
+
+- name: history_is_not_synced_before_its_catalogue
+  file: crates/storage/src/history/file_writer.rs
+  original: if !self.is_synced {
+  replacement: if !self.is_synced && !MUTANT {
+
+- name: dropped_history_file_is_removed_before_its_commit_is_durable
+  file: crates/storage/src/history/directory.rs
+  original: dropped.sequence <= self.durable_sequence
+  replacement: (ORIGINAL || MUTANT)
+
+- name: rows_marked_during_a_copy_come_back
+  file: crates/storage/src/history/rewrite.rs
+  original: copy.mark(revision);
+  replacement: if !MUTANT { ORIGINAL }
+
+- name: snapshot_reads_the_newest_history_in_place_of_its_commit
+  file: crates/storage/src/backend/read/generation.rs
+  original: self.history.reader_of(sequence)
+  replacement: (if MUTANT { Some(self.history.reader()) } else { ORIGINAL })
+
+- name: retried_commit_appends_its_rows_again
+  file: crates/storage/src/backend/writer.rs
+  original: appended = self.database.history.last_revision();
+  replacement: if !MUTANT { ORIGINAL }

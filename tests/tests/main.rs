@@ -11,6 +11,7 @@ mod differential;
 mod discovery;
 mod docker;
 mod faults;
+mod forged;
 mod gateway;
 mod installed;
 mod manifests;

@@ -106,52 +106,44 @@ const STORAGE: &Layers = &[
 const STORAGE_HISTORY: &Layers = &[
     (&["error", "options", "catalogue", "block", "rows", "selection"], PeerImports::Forbidden),
     (&["footer", "index"], PeerImports::Forbidden),
-    (&["file", "reserve"], PeerImports::Forbidden),
+    (&["file"], PeerImports::Forbidden),
     (&["listed", "file_writer", "directory"], PeerImports::Forbidden),
     (&["reader", "rewrite"], PeerImports::Forbidden),
     (&["writer"], PeerImports::Forbidden),
 ];
 
 const STORAGE_BACKEND: &Layers = &[
-    (&["error", "sqlite", "write_behind"], PeerImports::Forbidden),
+    (&["error", "sqlite"], PeerImports::Forbidden),
     (&["schema"], PeerImports::Forbidden),
     (&["files"], PeerImports::Forbidden),
-    (&["read"], PeerImports::Forbidden),
+    (&["incoming"], PeerImports::Forbidden),
+    (&["read", "conversion"], PeerImports::Forbidden),
     (&["state"], PeerImports::Forbidden),
     (&["transaction"], PeerImports::Forbidden),
     (&["writer", "builder"], PeerImports::Forbidden),
     (&["handle"], PeerImports::Forbidden),
 ];
 
-const STORAGE_SQLITE: &Layers = &[
-    (&["system_calls", "read_ahead", "merge"], PeerImports::Forbidden),
-    (&["pwrite"], PeerImports::Forbidden),
-    (&["pread"], PeerImports::Forbidden),
-];
+const STORAGE_SQLITE: &Layers =
+    &[(&["system_calls"], PeerImports::Forbidden), (&["pread"], PeerImports::Forbidden)];
 
 const STORAGE_SCHEMA: &Layers = &[
     (&["names", "table"], PeerImports::Forbidden),
-    (&["compressed"], PeerImports::Forbidden),
     (&["checksum"], PeerImports::Forbidden),
-    (&["digest", "summaries"], PeerImports::Forbidden),
+    (&["digest"], PeerImports::Forbidden),
     (&["tables"], PeerImports::Forbidden),
-    (&["meta", "rows"], PeerImports::Forbidden),
-    (&["auth", "v2", "lease_checkpoints", "limits"], PeerImports::Forbidden),
-    (&["format"], PeerImports::Forbidden),
-    (&["migration", "connection"], PeerImports::Forbidden),
+    (&["meta"], PeerImports::Forbidden),
+    (&["auth", "v2", "lease_checkpoints", "limits", "catalogue"], PeerImports::Forbidden),
+    (&["connection"], PeerImports::Forbidden),
 ];
 
-const STORAGE_READ: &Layers = &[
-    (&["generation", "revisions"], PeerImports::Forbidden),
-    (&["indexed"], PeerImports::Forbidden),
-    (&["load"], PeerImports::Forbidden),
-];
+const STORAGE_READ: &Layers =
+    &[(&["generation"], PeerImports::Forbidden), (&["load"], PeerImports::Forbidden)];
 
 const STORAGE_STATE: &Layers = &[
-    (&["pending", "progress", "hold_registry"], PeerImports::Forbidden),
-    (&["options", "removal_pace"], PeerImports::Forbidden),
+    (&["pending", "progress"], PeerImports::Forbidden),
+    (&["options"], PeerImports::Forbidden),
     (&["shared"], PeerImports::Forbidden),
-    (&["holds"], PeerImports::Forbidden),
 ];
 
 const STORAGE_DATA_DIR: &Layers = &[

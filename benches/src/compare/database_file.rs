@@ -1,6 +1,7 @@
-//! A member's database file: its size, the size of its write-ahead file, and the time that a plain copy takes.
+//! A member's database: its size, the size of its write-ahead file, and the time that a plain copy takes.
 
 use std::fs::{self, File};
+use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread;
@@ -34,24 +35,52 @@ pub fn find(directory: &Path) -> Result<PathBuf> {
     largest.with_context(|| format!("no database in {}", directory.display()))
 }
 
-/// Removes a file from the page cache.
+/// The file `database` and its history files, if it has any.
+fn parts(database: &Path) -> Vec<PathBuf> {
+    let name = database.file_stem().unwrap_or_default().to_string_lossy();
+    let history = database.with_file_name(name.replace("state-", "history-"));
+    let files = fs::read_dir(history).into_iter().flatten().flatten().map(|entry| entry.path());
+    files.chain([database.to_owned()]).collect()
+}
+
+/// Opens the parts that the member has not removed meanwhile.
+fn open_parts(database: &Path) -> impl Iterator<Item = io::Result<File>> {
+    let opened = parts(database).into_iter().map(File::open);
+    opened.filter(|file| !file.as_ref().is_err_and(|error| error.kind() == io::ErrorKind::NotFound))
+}
+
+/// The size of a database with its history files.
 ///
 /// # Errors
 /// On an I/O error.
-pub fn uncache(path: &Path) -> Result<()> {
-    let file = File::open(path)?;
-    file.sync_all()?;
-    Ok(rustix::fs::fadvise(&file, 0, None, rustix::fs::Advice::DontNeed)?)
+pub fn bytes(database: &Path) -> Result<u64> {
+    open_parts(database).map(|file| Ok(file?.metadata()?.len())).sum()
 }
 
-/// Copies a file and syncs the copy. Returns the seconds taken.
+/// Removes a database from the page cache.
+///
+/// # Errors
+/// On an I/O error.
+pub fn uncache(database: &Path) -> Result<()> {
+    for file in open_parts(database) {
+        let file = file?;
+        file.sync_all()?;
+        rustix::fs::fadvise(&file, 0, None, rustix::fs::Advice::DontNeed)?;
+    }
+    Ok(())
+}
+
+/// Copies all parts of a database into one file and syncs that. Returns the seconds taken.
 ///
 /// # Errors
 /// On an I/O error.
 pub fn copy(from: &Path, to: &Path) -> Result<f64> {
-    let started = Instant::now();
-    fs::copy(from, to).with_context(|| format!("cannot copy {}", from.display()))?;
-    File::open(to)?.sync_all()?;
+    let (started, mut copy) = (Instant::now(), File::create(to)?);
+    for file in open_parts(from) {
+        io::copy(&mut file?, &mut copy)
+            .with_context(|| format!("cannot copy {}", from.display()))?;
+    }
+    copy.sync_all()?;
     Ok(started.elapsed().as_secs_f64())
 }
 

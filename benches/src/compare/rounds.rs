@@ -1,7 +1,6 @@
 //! Runs the load cases: in each round, every server takes one turn per case.
 
 use std::collections::BTreeMap;
-use std::fs;
 
 use anyhow::{Context as _, Result, ensure};
 
@@ -87,7 +86,7 @@ fn start(
             let database = database_file::find(&cluster.directory(&endpoints[0])?)?;
             sizes.insert(
                 server.kind,
-                vec![fs::metadata(database)?.len() as f64 / value_bytes as f64],
+                vec![database_file::bytes(&database)? as f64 / value_bytes as f64],
             );
         }
         cluster.pause();

@@ -4,7 +4,7 @@ use std::cell::{Cell, RefCell};
 use std::io;
 use std::net::SocketAddr;
 use std::ops::RangeInclusive;
-use std::os::fd::RawFd;
+use std::path::Path;
 use std::pin::Pin;
 use std::process::{Command, Output};
 use std::rc::Rc;
@@ -29,7 +29,7 @@ pub trait Host {
     /// See [`crate::files::current`].
     fn files(&self) -> Arc<dyn Fs>;
     /// See [`crate::files::check_fits`].
-    fn check_fits(&self, file: RawFd, end: u64) -> io::Result<()>;
+    fn check_fits(&self, file: &Path, end: u64) -> io::Result<()>;
     /// See [`crate::run_program`].
     fn run_program(&self, command: &Command) -> io::Result<Output>;
     /// Opens a listening TCP socket.

@@ -10,7 +10,7 @@ use api::etcdserverpb::AlarmMember;
 use store::{AuthChange, Change, History, LeaseId, MemberId, Options, Revision};
 use tempfile::TempDir;
 
-use crate::backend::tests::{batch, directory, flush, image, open, row};
+use crate::backend::tests::{batch, directory, flush, history_files, image, open, row};
 use crate::compression::{self, tests::text};
 use crate::faulty_files::{Faulty, Unsynced};
 use crate::sample::{self, COMPACTED, FIRST_KEPT, LAST, watched, written};
@@ -25,7 +25,7 @@ const SCHEMA_FLIPS: usize = 200;
 const RUNNING_FLIPS: usize = 200;
 const WRITE_AHEAD_FLIPS: usize = 50;
 const LOG_FLIPS: usize = 300;
-const COMPRESSED_ROW_FLIPS: usize = 100;
+const HISTORY_FLIPS: usize = 100;
 const IDENTITY_FLIPS: usize = 100;
 const _: () = assert!(
     AT_REST_FLIPS
@@ -33,7 +33,7 @@ const _: () = assert!(
         + RUNNING_FLIPS
         + WRITE_AHEAD_FLIPS
         + 2 * LOG_FLIPS
-        + COMPRESSED_ROW_FLIPS
+        + HISTORY_FLIPS
         + IDENTITY_FLIPS
         == 1_600
 );
@@ -79,7 +79,7 @@ fn page_headers(place: &TempDir) -> impl Iterator<Item = usize> {
     (0..FILE_HEADER_BYTES + PAGE_HEADER_BYTES).chain(later)
 }
 
-/// The offsets of the statements that define the tables, views and triggers. No checksum covers them.
+/// The offsets of the statements that define the tables. No checksum covers them.
 fn schema_text(place: &TempDir) -> impl Iterator<Item = usize> + use<> {
     let bytes = fs::read(database(place)).unwrap();
     let connection = rusqlite::Connection::open(database(place)).unwrap();
@@ -142,35 +142,32 @@ fn is_refused<T: PartialEq>(outcome: Result<T, BackendError>, sound: &[&T], flip
 #[test]
 fn page_header_flips_in_a_stopped_member_are_detected_or_harmless() {
     let original = written();
-    flip_at_rest(&original, &Flip::choose(page_headers(&original), AT_REST_FLIPS));
+    flip_at_rest(&original, database, &Flip::choose(page_headers(&original), AT_REST_FLIPS));
 }
 
-/// Regression test: SQLite resolves the names in a trigger only for a write, whose failure caused a restart loop.
 #[test]
 fn schema_flips_are_detected_or_harmless() {
     let original = written();
-    flip_at_rest(&original, &Flip::choose(schema_text(&original), SCHEMA_FLIPS));
+    flip_at_rest(&original, database, &Flip::choose(schema_text(&original), SCHEMA_FLIPS));
 }
 
 #[test]
-fn flips_in_compressed_rows_are_detected_or_harmless() {
+fn flips_in_a_history_file_are_detected_or_harmless() {
     let original = written();
-    let bytes = fs::read(database(&original)).unwrap();
-    let frames = (0..bytes.len()).filter(|at| compression::is_frame(&bytes[*at..]));
-    // The headers of a frame and of its block, and the beginning of the data.
-    let offsets = frames.flat_map(|start| start..start + 40);
-    flip_at_rest(&original, &Flip::choose(offsets, COMPRESSED_ROW_FLIPS));
+    let file = |place: &TempDir| history_files(place).remove(0);
+    let offsets = 0..fs::read(file(&original)).unwrap().len();
+    flip_at_rest(&original, file, &Flip::choose(offsets, HISTORY_FLIPS));
 }
 
 /// Applies each flip to a copy of a closed database, then reads it, writes to it and reads it again.
-fn flip_at_rest(original: &TempDir, flips: &[Flip]) {
+fn flip_at_rest(original: &TempDir, file: fn(&TempDir) -> PathBuf, flips: &[Flip]) {
     let continued = written();
     write_more(&open(&continued));
     let (before, after) = (restarted(original).unwrap(), restarted(&continued).unwrap());
     let mut refusals = 0;
     for &flip in flips {
         let place = image(original);
-        flip.apply(&database(&place));
+        flip.apply(&file(&place));
         if is_refused(restarted(&place), &[&before], flip) {
             refusals += 1;
             continue;

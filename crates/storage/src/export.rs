@@ -7,6 +7,7 @@ mod v2;
 
 use std::borrow::Cow;
 use std::collections::HashMap;
+use std::ops::ControlFlow;
 use std::path::PathBuf;
 
 use api::etcdserverpb::{AlarmMember, Member};
@@ -19,17 +20,17 @@ use store::{Change, LeaseId, MemberAttributes, MemberId, RecordView, Revision, R
 use store::{Role, RowLength};
 
 use self::uncommitted::{Uncommitted, merge};
-use crate::backend::read::generation::Generation;
-use crate::backend::schema::digest::{self, Digests};
+use crate::backend::read::generation::{CommittedView, Generation};
+use crate::backend::schema::digest::Digests;
 use crate::backend::schema::table::Table;
-use crate::backend::schema::{self, auth, row_kind};
-use crate::backend::state::holds::{FrozenVersions, Pass, Version};
+use crate::backend::schema::{self, auth};
 use crate::backend::state::shared::CorruptionReport;
-use crate::backend::{Backend, BackendError, Batch, RowHold};
+use crate::backend::{Backend, BackendError, Batch};
+use crate::history::{HistoryReader, HistoryRow};
 use crate::position::LogPosition;
 
-/// A consistent view of the state. While it exists, either compacted rows stay in the database or SQLite's
-/// write-ahead file grows, so drop it soon. All reads block.
+/// A consistent view of the state. It keeps the history files of its moment on disk, and fails with
+/// [`BackendError::ReaderEnded`] if disk space gets too low for that. All reads block.
 ///
 /// A missing row is detected only at the end of its table, so the rows given to a visitor are valid
 /// only once the call has succeeded.
@@ -45,7 +46,9 @@ pub struct Export {
     untrimmed: Option<i64>,
     /// The rows before `untrimmed` that survive it, ascending. `None` until they are known.
     survivors: Option<Vec<Revision>>,
-    versions: FrozenVersions,
+    rows: HistoryReader,
+    /// The revision of the last row in `rows`, even if that is compacted.
+    last_stored: Option<Revision>,
     uncommitted: Uncommitted,
 }
 
@@ -79,21 +82,9 @@ impl Backend {
     /// # Errors
     /// If another connection to the database cannot be opened, or a read fails.
     pub fn export(&self, trimmed_at: Option<i64>) -> Result<Export, BackendError> {
-        self.export_holding(trimmed_at, None)
-    }
-
-    /// As [`Self::export`]. With `hold`, the write-ahead file stops growing at [`Export::release_tables`].
-    ///
-    /// # Errors
-    /// As [`Self::export`].
-    pub fn export_holding(
-        &self,
-        trimmed_at: Option<i64>,
-        hold: Option<RowHold>,
-    ) -> Result<Export, BackendError> {
         let generation = self.generation();
         let report = self.corruption_report(&generation);
-        let export = Export::open(&generation, self.uncommitted(), trimmed_at, hold, report);
+        let export = Export::open(&generation, self.uncommitted(), trimmed_at, report);
         if self.generation().number == generation.number {
             return export;
         }
@@ -102,7 +93,7 @@ impl Backend {
         drop(export);
         let generation = self.generation();
         let report = self.corruption_report(&generation);
-        Export::open(&generation, self.uncommitted(), None, None, report)
+        Export::open(&generation, self.uncommitted(), None, report)
     }
 }
 
@@ -112,21 +103,16 @@ impl Export {
         generation: &Generation,
         batches: Vec<Batch>,
         trimmed_at: Option<i64>,
-        hold: Option<RowHold>,
         report: CorruptionReport,
     ) -> Result<Self, BackendError> {
         let path = generation.path.clone();
-        let connection = schema::open_reader(&path)?;
-        let hold = hold.filter(RowHold::is_effective);
+        let CommittedView { connection, digests: expected, rows } =
+            generation.view().map_err(|error| report.pass(error))?;
         let at = |error| report.pass(BackendError::sqlite_read("reading", &path, &error));
-        // The first read of the transaction fixes the view.
-        connection.execute_batch("BEGIN").map_err(at)?;
-        let expected = generation.baseline.expected(&connection).map_err(at)?;
         let position = schema::position(&connection).map_err(at)?;
         let membership: Option<Vec<u8>> =
             schema::meta(&connection, schema::META_MEMBERSHIP).map_err(at)?;
         let compacted = schema::meta(&connection, schema::META_COMPACTED).map_err(at)?;
-        let versions = FrozenVersions::new(&connection, hold).map_err(at)?;
         let mut changes = batches.iter().flat_map(|batch| &batch.changes);
         let awaits_removals = changes.any(|change| matches!(change, Change::RowsRemoved(_)));
         let uncommitted = Uncommitted::after(position, batches);
@@ -142,20 +128,24 @@ impl Export {
             compacted,
             untrimmed: if is_trimmed { None } else { compacted },
             survivors: None,
-            versions,
+            last_stored: rows.last_revision()?,
+            rows,
             uncommitted,
         })
     }
 
-    /// Ends the read transaction if the rows are held. Only [`Self::each_row`] may read afterwards.
+    /// Ends the read transaction, during which SQLite's write-ahead file grows. Only [`Self::each_row`] may read afterwards.
     ///
     /// # Errors
     /// When the database cannot be read.
     pub fn release_tables(&self) -> Result<(), BackendError> {
-        self.versions.end_transaction(&self.connection).map_err(|error| self.failed(&error))
+        if self.connection.is_autocommit() {
+            return Ok(());
+        }
+        self.connection.execute_batch("COMMIT").map_err(|error| self.failed(&error))
     }
 
-    /// The connection, for reading any table but the versions.
+    /// The connection, for reading the tables.
     fn tables(&self) -> &Connection {
         assert!(!self.connection.is_autocommit(), "the tables are read before they are released");
         &self.connection
@@ -176,10 +166,10 @@ impl Export {
         self.compacted
     }
 
-    /// The main revision of the newest row.
+    /// No row has a higher main revision.
     pub fn last_revision(&self) -> i64 {
         let uncommitted = self.uncommitted.rows.last().and_then(Change::last_revision);
-        uncommitted.map_or(self.versions.last_main(), |revision| revision.main)
+        uncommitted.or(self.last_stored).map_or(i64::MIN, |revision| revision.main)
     }
 
     /// Takes the list of this export's rows, so that [`Self::each_row`] need not find the compacted ones in a pass of its own.
@@ -199,8 +189,7 @@ impl Export {
         Ok(self.uncommitted.cluster_version.clone().or(stored))
     }
 
-    /// Every version of every key that compaction leaves, in order of revision. With a hold this may be called only once,
-    /// because compaction deletes the rows behind it.
+    /// Every version of every key that compaction leaves, in order of revision.
     ///
     /// # Errors
     /// Any error from `visit`; also if the database cannot be read or has a damaged row.
@@ -208,62 +197,54 @@ impl Export {
         &self,
         mut visit: impl FnMut(ExportedRow<'_>) -> Result<(), E>,
     ) -> Result<(), E> {
-        let mut read = || -> rusqlite::Result<Result<(), E>> {
-            let survivors = self.survivors()?;
-            let survives = |row: &ExportedRow<'_>| {
-                self.untrimmed.is_none_or(|compacted| row.revision.main >= compacted)
-                    || survivors.binary_search(&row.revision).is_ok()
-            };
-            let (mut found, mut outcome) = (Digests::default(), Ok(()));
-            let digest = found.of_mut(digest::VERSIONS);
-            let is_complete = self.versions.each(&self.connection, Pass::Last, |version| {
-                let row = exported(version)?;
-                digest.add_version(row.revision);
-                if survives(&row) {
-                    outcome = visit(row);
-                }
-                Ok(outcome.is_ok())
-            })?;
-            if !is_complete {
-                return Ok(outcome);
-            }
-            self.expected.check(digest::VERSIONS, &found)?;
-            Ok(self.uncommitted_rows().filter(survives).try_for_each(&mut visit))
+        let survivors = self.survivors()?;
+        let survives = |row: &ExportedRow<'_>| {
+            self.untrimmed.is_none_or(|compacted| row.revision.main >= compacted)
+                || survivors.binary_search(&row.revision).is_ok()
         };
-        read().map_err(|error| E::from(self.failed(&error)))?
+        self.rows_through(i64::MAX, |row| if survives(&row) { visit(row) } else { Ok(()) })
     }
 
     /// The writes that are visible at the compacted revision, ascending; none if no row needs to be filtered out. Finding
     /// them in the database takes memory for every key, as the index of a store does.
-    fn survivors(&self) -> rusqlite::Result<Cow<'_, [Revision]>> {
+    fn survivors(&self) -> Result<Cow<'_, [Revision]>, BackendError> {
         let Some(compacted) = self.untrimmed else { return Ok(Cow::default()) };
         if let Some(survivors) = &self.survivors {
             return Ok(survivors.into());
         }
         let mut visible = HashMap::<Box<[u8]>, Revision>::new();
-        let mut note = |row: ExportedRow<'_>| match row.kind {
-            RowKind::Put => _ = visible.insert(row.key.into(), row.revision),
-            RowKind::Delete => _ = visible.remove(row.key),
-        };
-        self.versions.each(&self.connection, Pass::First, |version| {
-            let row = exported(version)?;
-            let is_compacted = row.revision.main <= compacted;
-            if is_compacted {
-                note(row);
-            }
-            Ok(is_compacted)
+        self.rows_through(compacted, |row| {
+            match row.kind {
+                RowKind::Put => visible.insert(row.key.into(), row.revision),
+                RowKind::Delete => visible.remove(row.key),
+            };
+            Ok::<_, BackendError>(())
         })?;
-        self.uncommitted_rows().take_while(|row| row.revision.main <= compacted).for_each(note);
         let mut survivors: Vec<Revision> = visible.into_values().collect();
         survivors.sort_unstable();
         Ok(survivors.into())
     }
 
-    fn uncommitted_rows(&self) -> impl Iterator<Item = ExportedRow<'_>> {
-        self.uncommitted.rows.iter().flat_map(Change::rows).map(|(revision, kind, record)| {
-            let key = RecordView::parse(record).expect("the store has encoded the record").key;
-            ExportedRow { revision, kind, record, key }
-        })
+    /// Visits the stored and then the uncommitted rows up to the main revision `to`. A damaged row is an error, never skipped.
+    fn rows_through<E: From<BackendError>>(
+        &self,
+        to: i64,
+        mut visit: impl FnMut(ExportedRow<'_>) -> Result<(), E>,
+    ) -> Result<(), E> {
+        let mut visit = |(revision, kind, record): HistoryRow<'_>| {
+            let view =
+                RecordView::parse(record).map_err(|error| self.failed(&damaged(3)(error)))?;
+            visit(ExportedRow { revision, kind, record, key: view.key })
+        };
+        let mut outcome = Ok(());
+        let scanned = self.rows.scan(Revision::default(), to, &mut |row| {
+            outcome = visit(row);
+            if outcome.is_ok() { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
+        });
+        scanned.map_err(|error| self.report.pass(error.into()))?;
+        outcome?;
+        let uncommitted = self.uncommitted.rows.iter().flat_map(Change::rows);
+        uncommitted.take_while(|(revision, ..)| revision.main <= to).try_for_each(visit)
     }
 
     /// Every lease and its time to live in seconds, in the order of the ids as unsigned numbers.
@@ -316,16 +297,12 @@ impl Export {
     }
 
     fn limit_roles(&self) -> Result<Vec<String>, BackendError> {
-        let has_table =
-            schema::limits::is_there(self.tables()).map_err(|error| self.failed(&error))?;
         let mut names = Vec::new();
         let note = |_: &str, row: &[u8]| {
             names.extend(schema::limits::limit(row).map(|limit| limit.role_name(TABLE_GENERATION)));
             Ok::<_, BackendError>(())
         };
-        merge(&self.uncommitted.limits, note, |stored| {
-            if has_table { self.each_named(Table::LIMIT, stored) } else { Ok(()) }
-        })?;
+        merge(&self.uncommitted.limits, note, |stored| self.each_named(Table::LIMIT, stored))?;
         Ok(names)
     }
 
@@ -422,12 +399,6 @@ impl Export {
     fn failed(&self, error: &rusqlite::Error) -> BackendError {
         self.report.pass(BackendError::sqlite_read("reading", &self.path, error))
     }
-}
-
-/// A damaged row is an error, never skipped.
-fn exported((revision, kind, record): Version<'_>) -> rusqlite::Result<ExportedRow<'_>> {
-    let key = RecordView::parse(record).map_err(damaged(3))?.key;
-    Ok(ExportedRow { revision, kind: row_kind(kind)?, record, key })
 }
 
 fn damaged<E>(column: usize) -> impl FnOnce(E) -> rusqlite::Error

@@ -1,4 +1,4 @@
-//! On-disk state: the raft log, the SQLite backend with the store's rows, its snapshots, and the data directory.
+//! On-disk state: the raft log, the database with the store's rows, its snapshots, and the data directory.
 //!
 //! `raft` calls this crate, which depends only on `store` and implements [`store::History`]. It must never
 //! acknowledge data that is not fsynced, repair damage silently, or delete data that it cannot replace. Everything
@@ -7,7 +7,7 @@
 //!
 //! - [`Log`]: votes and entries, synced before they are acknowledged.
 //! - [`Backend`]: rows, leases, alarms and the applied position, written asynchronously to client responses.
-//! - [`HistoryFiles`]: rows in append-only files. No member uses them yet.
+//! - [`HistoryFiles`]: the backend's rows, in append-only files.
 //! - [`SnapshotReader`], [`SnapshotWriter`]: the state as a stream of logical records.
 //! - [`Export`]: the state at one moment, row by row, to be written in another form.
 //! - [`DataDir`]: lock, identity and the pinned incarnations of peers.
@@ -43,7 +43,7 @@ mod snapshot;
 pub use backend::{
     Backend, BackendError, BackendOptions, Batch, Batching, BulkRow, CommitObserver,
     DatabaseBuilder, DatabaseMetadata, FailureObserver, FlushDone, ForeignSqlite, Health,
-    RemovalPermit, RowHold, StoredState, WriterProgress, prepare_sqlite,
+    StoredState, WriterProgress, prepare_sqlite,
 };
 pub use data_dir::{
     ARCHIVES_KEPT, ArchivedMember, BootRecord, DataDir, DataDirError, DiskSpace, Identity,

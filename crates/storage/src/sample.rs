@@ -20,7 +20,7 @@ pub const FIRST_KEPT: i64 = 12;
 pub const COMPACTED: i64 = 60;
 pub const LAST: i64 = 150;
 
-/// The value size for a revision: mostly short, with some that use the `tail` table or overflow pages.
+/// The value size for a revision: mostly short, with some long ones.
 pub fn value_bytes(main: i64) -> usize {
     match main % 40 {
         7 => 1_500,
@@ -48,7 +48,7 @@ pub fn watched(place: &TempDir) -> (Backend, mpsc::Receiver<BackendError>) {
     (backend, fatal)
 }
 
-/// Some rows are compressed: one into its `version` row, and one into a row with a tail.
+/// Some values make their block shrink.
 fn sample_row(main: i64) -> Change {
     match main % 40 {
         11 => row_with(main, &text(main.cast_unsigned(), 1_500)),

@@ -8,6 +8,7 @@
 
 pub mod bolt_file;
 pub mod etcd_wal;
+pub mod history_file;
 pub mod http2;
 mod input;
 pub mod json_gateway;

@@ -39,4 +39,4 @@ macro_rules! replay {
     )*};
 }
 
-replay! { bolt_file etcd_wal http2 json_gateway peer_frames raft_log snapshot v2_requests }
+replay! { bolt_file etcd_wal history_file http2 json_gateway peer_frames raft_log snapshot v2_requests }

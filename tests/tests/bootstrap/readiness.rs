@@ -85,10 +85,9 @@ async fn a_member_that_never_caught_up_serves_nothing(server: Server) {
         member.terminate();
         member.exits_within(Duration::from_secs(60)).await;
     }
-    let database = cluster.members[0].database();
-    let forget =
-        "DELETE FROM member; UPDATE meta SET value = x'', sum = NULL WHERE name = 'digests'";
-    rusqlite::Connection::open(database).unwrap().execute_batch(forget).unwrap();
+    crate::forged::forge(&cluster.members[0], |store| {
+        store.members().into_iter().map(|it| store::Change::MemberRemoved(it.member)).collect()
+    });
     cluster.members[0].clear_log();
     cluster.members[0].start();
     let log = eventually("the member logs that it needs an operator", async || {

@@ -5,8 +5,10 @@ use std::time::Duration;
 use quorate_tests::{
     Client, Cluster, ClusterConfig, Member, Server, WebRequest, eventually, fetch, pb,
 };
-use rusqlite::Connection;
+use store::{Change, Revision, v2};
 use tonic::Code;
+
+use crate::forged::forge;
 
 const CORRUPT: i32 = 2;
 /// The text clients match on.
@@ -35,25 +37,11 @@ async fn fill(client: &Client, count: usize) {
     }
 }
 
-/// Stops the member, changes the last byte of the value written at `revision`, and restarts the member. This simulates
-/// a bit flip in a row that has no checksum yet.
+/// Stops the member, removes the row written at `revision`, and restarts the member. No checksum shows such a loss, which a
+/// fault of the member itself could cause.
 async fn damage(member: &mut Member, revision: i64) {
     stop(member).await;
-    let connection = Connection::open(member.database()).unwrap();
-    let mut record: Vec<u8> = connection
-        .query_row("SELECT record FROM rev WHERE main = ?1", [revision], |row| row.get(0))
-        .unwrap();
-    let value = b"value";
-    let at = record.windows(value.len()).position(|window| window == value).expect("the value");
-    record[at] ^= 1;
-    let changed = connection
-        .execute(
-            "UPDATE version SET record = ?1, sum = NULL WHERE main = ?2",
-            rusqlite::params![record, revision],
-        )
-        .unwrap();
-    assert_eq!(changed, 1);
-    drop(connection);
+    forge(member, |_| vec![Change::RowsRemoved(vec![Revision::new(revision, 0)])]);
     member.start();
 }
 
@@ -152,11 +140,12 @@ pub async fn a_member_with_other_v2_keys_is_fenced(server: Server) {
     quorate_tests::v2::write(member, "GET keys/a?quorum=true").await;
     let corrupt = id(&member.client()).await;
     stop(member).await;
-    // As an earlier release would leave it: no row checksum, and outdated table digests.
-    let damage = "UPDATE v2_node SET node = CAST(substr(node, 1, length(node) - 5) || 'wrong' AS BLOB), sum = NULL
-        WHERE path = '/a';
-        UPDATE meta SET value = x'', sum = NULL WHERE name = 'digests'";
-    Connection::open(member.database()).unwrap().execute_batch(damage).unwrap();
+    forge(member, |_| {
+        let wrong = v2::New { value: "wrong".into(), ..v2::New::default() };
+        let write = v2::Write::Set(v2::Path::parse("/a").unwrap(), wrong);
+        let applied = v2::Tree::default().apply(&v2::Request { at: v2::UnixNanos(5), write });
+        applied.unwrap().into_iter().map(|applied| Change::V2(applied.into())).collect()
+    });
     member.start();
     named(&member.client(), &[corrupt]).await;
 }

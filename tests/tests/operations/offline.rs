@@ -55,8 +55,13 @@ async fn compact(cluster: &Cluster, revision: i64) {
 }
 
 fn database_bytes(data_dir: &str) -> u64 {
-    let files = fs::read_dir(Path::new(data_dir).join("member/snap")).unwrap();
-    files.map(|file| file.unwrap().metadata().unwrap().len()).sum()
+    fn bytes(path: &Path) -> u64 {
+        match fs::read_dir(path) {
+            Ok(entries) => entries.map(|entry| bytes(&entry.unwrap().path())).sum(),
+            Err(_) => fs::metadata(path).unwrap().len(),
+        }
+    }
+    bytes(&Path::new(data_dir).join("member/snap"))
 }
 
 pub async fn defragmented(ours: Server, server: Server) {

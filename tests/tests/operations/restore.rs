@@ -202,22 +202,26 @@ pub async fn one_of_three(ours: Server, reference: Server) {
     joins(&mut cluster).await;
 }
 
-/// As with etcd's `member/snap/db`, a copy of a stopped member's database file is a backup without a checksum.
+/// As with etcd's `member/snap/db`, a stopped member's database is a backup without a checksum. It needs its history files.
 pub async fn a_copied_database_is_restored(ours: Server) {
     let (mut old, _) = backup(&ours).await;
     let before = all(&old.client(), 0).await.kvs;
     old.members[0].terminate();
     old.members[0].exits_within(LIMIT).await;
-    let files = std::fs::read_dir(old.members[0].data_dir().join("member/snap")).unwrap();
-    let database =
-        files.map(|file| file.unwrap().path()).find(|path| path.extension() == Some("db".as_ref()));
-    let bytes = std::fs::read(database.unwrap()).unwrap();
+    let database = old.members[0].database();
+    let bytes = std::fs::read(&database).unwrap();
 
     let mut cluster = Cluster::prepare(&ours, ClusterConfig::of(1));
-    let mut cut = words(&cluster, 0, &write(&old, "cut.db", &bytes[..bytes.len() / 2]));
-    cut.push("--skip-hash-check".to_owned());
-    refused(&ours, &cut).await;
-    let mut whole = words(&cluster, 0, &write(&old, "copy.db", &bytes));
+    for name in ["copy.db", "state-00000001.db"] {
+        let mut alone = words(&cluster, 0, &write(&old, name, &bytes));
+        alone.push("--skip-hash-check".to_owned());
+        let text = refused(&ours, &alone).await;
+        assert!(text.contains("together with the directory history-N"), "{text}");
+    }
+    let mut whole = words(&cluster, 0, database.to_str().unwrap());
+    std::fs::write(&database, &bytes[..bytes.len() / 2]).unwrap();
+    refused(&ours, &[&whole[..], &["--skip-hash-check".to_owned()]].concat()).await;
+    std::fs::write(&database, &bytes).unwrap();
     let text = refused(&ours, &whole).await;
     assert!(text.contains("--skip-hash-check"), "{text}");
     whole.push("--skip-hash-check".to_owned());

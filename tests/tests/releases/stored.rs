@@ -17,7 +17,7 @@ use super::{RELEASES, output, quoratectl, restore_into, stored_file};
 
 const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// It has neither v2 keys nor backups. Its rows have no checksums: a member adds them in the background.
+/// It has neither v2 keys nor backups.
 const FIRST_RELEASE: &str = "0.1";
 /// It cannot read compressed backups.
 const SECOND_RELEASE: &str = "0.2";
@@ -47,29 +47,18 @@ pub fn add(suite: &mut Suite) {
     }
 }
 
-/// The members are killed as soon as they are checked, and again after a format migration has finished.
+/// The first start converts the database. The members are killed as soon as they are checked.
 async fn open_whole(server: Server, sample: Sample) {
     let place = tempfile::tempdir().unwrap();
     let mut members = members_of(&server, sample, place.path());
-    let is_migrated = sample.release == FIRST_RELEASE;
-    let starts = if is_migrated { 3 } else { 2 };
-    for start in 1..=starts {
-        eprintln!("start {start} of {starts}");
-        // A kill loses the last log lines, so only the database tells how far the previous process got.
-        let unfinished: Vec<usize> = (0..members.len())
-            .filter(|index| is_migrated && start > 1 && has_migration_left(&members[*index]))
-            .collect();
-        assert!(start < starts || unfinished.is_empty(), "not migrated: {unfinished:?}");
+    for start in 1..=2 {
+        eprintln!("start {start} of 2");
         members.iter_mut().for_each(Member::start);
         let clients = check_members(&members, sample).await;
-        for index in unfinished {
-            let is_done = async || members[index].log().contains("\"percent\":100").then_some(());
-            eventually_within(WAIT_TIMEOUT, "the end of the migration", is_done).await;
-        }
         if sample.has_limits() {
             check_limits(&server, &members[0]);
         }
-        if start == starts {
+        if start == 2 {
             clients[0].put(put("next")).await.unwrap();
             if sample.has_users() {
                 check_permissions(&members[0]).await;
@@ -77,21 +66,6 @@ async fn open_whole(server: Server, sample: Sample) {
         }
         members.iter_mut().for_each(Member::kill);
     }
-}
-
-/// Reads a copy of a killed member's database, so that the member itself recovers the write-ahead file.
-fn has_migration_left(member: &Member) -> bool {
-    let place = tempfile::tempdir().unwrap();
-    let copy = place.path().join("copy.db");
-    for extension in ["db", "db-wal"] {
-        let original = member.database().with_extension(extension);
-        fs::copy(original, copy.with_extension(extension)).unwrap();
-    }
-    let database = rusqlite::Connection::open(copy).unwrap();
-    let exists = |query| database.prepare(query).unwrap().exists([]).unwrap();
-    !database.column_exists(None, "version", "sum").unwrap()
-        || exists("SELECT 1 FROM meta WHERE name = 'packed_revision'")
-        || exists("SELECT 1 FROM version WHERE sum IS NULL")
 }
 
 /// A full backup and two incremental ones.

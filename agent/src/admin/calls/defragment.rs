@@ -1,4 +1,4 @@
-//! `POST /v1/defragment`: releases free pages and reports the database size.
+//! `POST /v1/defragment`: frees the space of compacted rows and reports the database size.
 
 use std::sync::Arc;
 

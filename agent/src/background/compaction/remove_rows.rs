@@ -10,7 +10,7 @@ use crate::member::Member;
 /// Time between two looks at the database's queue while a step waits.
 const CHECK_INTERVAL: Duration = Duration::from_millis(5);
 
-/// Pause between attempts while a reader pins or a snapshot holds rows of a compaction.
+/// Pause between attempts while a reader pins rows of a compaction.
 const PINNED_RETRY: Duration = Duration::from_millis(100);
 
 /// Size and pace of the steps.
@@ -66,16 +66,15 @@ async fn remove(member: &Arc<Member>, revision: i64, steps: Steps) -> bool {
         let step = host::task::spawn_blocking(move || {
             let begin = Instant::now();
             let more = node.compact_step(revision, steps.rows_max);
-            (more, begin.elapsed(), node.has_rows_to_delete())
+            (more, begin.elapsed())
         });
-        let (more, took, are_held) = step.await.unwrap_or_default();
+        let (more, took) = step.await.unwrap_or_default();
         member.metrics.compaction.step_took(took);
         host::step("compaction step done").await;
         if !more {
             let trimmed = member.store.read(|store| store.trimmed_revision());
-            // A physical compaction does not wait for a snapshot: no other reader can find the rows that it holds.
             member.applied.rows_removed(trimmed.min(revision));
-            return trimmed >= revision && !are_held;
+            return trimmed >= revision;
         }
         tokio::time::sleep(steps.pause).await;
     }
@@ -83,7 +82,7 @@ async fn remove(member: &Arc<Member>, revision: i64, steps: Steps) -> bool {
 
 /// Rows are found faster than the database deletes them. The wait ends with its next commit, or with the member.
 async fn wait_for_database(member: &Member) {
-    while member.node.backend().removals_max() == 0 && !*member.stop.borrow() {
+    while member.node.backend().has_many_removals() && !*member.stop.borrow() {
         tokio::time::sleep(CHECK_INTERVAL).await;
     }
 }

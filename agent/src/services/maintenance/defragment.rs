@@ -19,7 +19,7 @@ pub async fn defragment(member: &Member) -> Result<Frame, Failure> {
     Ok(Frame::encode(&DefragmentResponse::default()))
 }
 
-/// Waits until the database has released its free pages.
+/// Waits until the database has freed the space of its compacted rows.
 ///
 /// # Errors
 /// `Internal` if the database fails or there is no disk space to move pages.

@@ -52,6 +52,16 @@ impl Fs for Disk {
         Ok(Arc::new(DiskFile::new(file, path)))
     }
 
+    fn create_buffered(&self, path: &Path) -> io::Result<Arc<dyn File>> {
+        let file = super::private().read(true).create(true).truncate(true).open(path)?;
+        Ok(Arc::new(DiskFile::buffered(file)))
+    }
+
+    fn open_buffered(&self, path: &Path) -> io::Result<Arc<dyn File>> {
+        let file = fs::OpenOptions::new().read(true).write(true).open(path)?;
+        Ok(Arc::new(DiskFile::buffered(file)))
+    }
+
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
         fs::rename(from, to)
     }
@@ -100,6 +110,10 @@ impl DiskFile {
         let flags = (OFlags::DIRECT | OFlags::DSYNC).bits() as i32;
         let durable = fs::OpenOptions::new().write(true).custom_flags(flags).open(path).ok();
         Self { file, durable_works: AtomicBool::new(durable.is_some()), durable }
+    }
+
+    fn buffered(file: fs::File) -> Self {
+        Self { file, durable_works: AtomicBool::new(false), durable: None }
     }
 }
 

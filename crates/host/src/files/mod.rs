@@ -4,7 +4,6 @@
 mod disk;
 
 use std::io;
-use std::os::fd::RawFd;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 use std::sync::Arc;
@@ -29,12 +28,12 @@ pub fn free_bytes(directory: &Path) -> u64 {
     }
 }
 
-/// Lets a simulated disk reject a write that SQLite is about to make to `file`, up to the offset `end`. A real disk
-/// fails the write itself.
+/// Lets a simulated disk reject the writes with which SQLite is about to extend `file` to `end` bytes. A real disk
+/// fails the writes itself.
 ///
 /// # Errors
 /// `StorageFull`, only in the simulator.
-pub fn check_fits(file: RawFd, end: u64) -> io::Result<()> {
+pub fn check_fits(file: &Path, end: u64) -> io::Result<()> {
     simulation::current().map_or(Ok(()), |host| host.check_fits(file, end))
 }
 
@@ -48,6 +47,14 @@ pub trait Fs: Send + Sync {
     fn create(&self, path: &Path) -> io::Result<Arc<dyn File>>;
     /// Opens an existing file for reading and writing.
     fn open(&self, path: &Path) -> io::Result<Arc<dyn File>>;
+    /// As [`Self::create`], for a file that needs no [`File::write_durably`]. Takes one descriptor instead of two.
+    fn create_buffered(&self, path: &Path) -> io::Result<Arc<dyn File>> {
+        self.create(path)
+    }
+    /// As [`Self::open`], for such a file.
+    fn open_buffered(&self, path: &Path) -> io::Result<Arc<dyn File>> {
+        self.open(path)
+    }
     /// Renames a file, replacing any existing file at `to`.
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()>;
     /// Removes a file.

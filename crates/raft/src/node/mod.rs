@@ -438,11 +438,6 @@ impl Node {
         self.shared.pool.database_bytes()
     }
 
-    /// Whether compacted rows still have to be deleted, although they have left the index. Blocks briefly.
-    pub fn has_rows_to_delete(&self) -> bool {
-        self.shared.local.machine.has_rows_to_delete()
-    }
-
     /// Freezes what this member has applied, with everything it has acknowledged. Blocks on the disk.
     ///
     /// # Errors

@@ -301,7 +301,7 @@ impl Network {
                 snapshot_stored(link, &mut pending).await?;
             }
         }
-        // Compacted rows are not deleted while the view is open.
+        // The view keeps its history files on disk.
         drop(reader);
         while !pending.is_empty() {
             snapshot_stored(link, &mut pending).await?;

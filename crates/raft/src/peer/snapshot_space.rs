@@ -1,7 +1,7 @@
 //! Rejects snapshots for a while after one has filled the disk.
 //!
 //! The leader retries at once. Each attempt would fill the disk again, and postpone the leader's compaction. The first
-//! attempt is always made, because the announced size includes free pages, which are not sent.
+//! attempt is always made, because the announced size includes compacted rows, which are not sent.
 
 use std::time::Duration;
 

@@ -4,28 +4,31 @@ use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
 use parking_lot::MutexGuard;
-use storage::{Batch, LogPosition, RemovalPermit};
+use storage::{Batch, LogPosition};
 use store::{Change, Revision};
 
 use super::state::MachineState;
 use crate::log::to_position;
 
-/// Rows that are sorted together at most: 64 MB, less than they took in the index. Each further batch writes most pages
-/// again, so this covers five minutes of 13,000 updates per second.
+/// Rows that are sorted together at most: 64 MB, less than they took in the index. This covers five minutes of 13,000 updates
+/// per second.
 const SORTED_ROWS_MAX: usize = 4_000_000;
 
-/// Index scans per step. Finding rows is cheaper than deleting them.
+/// Rows in one batch for the database at most, so that a batch always fits its queue.
+const BATCH_ROWS_MAX: usize = 10_000;
+
+/// Index scans per step.
 const SCANS_PER_STEP: usize = 8;
 
 /// Rows that were removed from the index but are still in the database.
 ///
-/// They are found in key order but stored in revision order. Deleting them as they are found would write a page per
-/// row; in revision order each page is written once. That order also ensures that a tombstone is never deleted
-/// before the rows that it hides.
+/// They are found in key order but stored in revision order. Removing them as they are found would change the catalogue entry
+/// of every history file in each commit, and make the cleaner copy rows that are about to go. Revision order also ensures that a
+/// tombstone is never removed before the rows that it hides.
 #[derive(Default)]
 pub(super) struct PendingRowDeletions {
     rows: BinaryHeap<Reverse<Revision>>,
-    /// The rows are being deleted. None is added until all are gone, unless a snapshot holds them.
+    /// The rows are being deleted. None is added until all are gone.
     are_leaving: bool,
 }
 
@@ -33,15 +36,11 @@ impl PendingRowDeletions {
     pub fn is_empty(&self) -> bool {
         self.rows.is_empty()
     }
-
-    fn oldest(&self) -> Option<Revision> {
-        self.rows.peek().map(|Reverse(row)| *row)
-    }
 }
 
 impl MachineState {
     /// Removes at most `rows_max` rows that compactions up to `upto` made obsolete. Returns `false` only if this
-    /// call found none left, apart from rows that a reader pins or a snapshot holds.
+    /// call found none left, apart from rows that a reader pins.
     /// The rows leave the database with the next batch;
     /// deletions lost in a crash are found again at the next start. Blocks; may be called from any thread.
     ///
@@ -53,13 +52,7 @@ impl MachineState {
         for _ in 0..SCANS_PER_STEP {
             if removals.are_leaving {
                 let Some(applied) = self.applied() else { return false };
-                let Some(permit) =
-                    removals.oldest().and_then(|row| self.backend.permit_removal(row))
-                else {
-                    let has_room = removals.rows.len() < SORTED_ROWS_MAX;
-                    return has_room && self.find_rows(&mut removals, upto, rows_max);
-                };
-                self.remove_rows(&mut removals, &permit, to_position(applied), rows_max);
+                self.remove_rows(&mut removals, to_position(applied), rows_max);
                 // These rows may belong to an earlier compaction. Only another scan of the index shows whether a
                 // later one was applied, or a reader finished, since they were found.
                 return true;
@@ -72,11 +65,6 @@ impl MachineState {
             MutexGuard::bump(&mut removals);
         }
         true
-    }
-
-    /// Whether rows have left the index but their deletion is not queued yet. Blocks during a step.
-    pub(crate) fn has_rows_to_delete(&self) -> bool {
-        !self.changing.lock().is_empty()
     }
 
     /// Moves rows from the index to `removals`. Returns whether the index may have more.
@@ -95,22 +83,17 @@ impl MachineState {
     fn remove_rows(
         &self,
         removals: &mut PendingRowDeletions,
-        permit: &RemovalPermit<'_>,
         position: LogPosition,
         rows_max: usize,
     ) {
-        let count = rows_max.min(self.backend.removals_max()).max(1);
-        let next = || {
-            removals.oldest().filter(|row| permit.covers(*row))?;
-            removals.rows.pop().map(|Reverse(row)| row)
-        };
+        let count = rows_max.clamp(1, BATCH_ROWS_MAX);
+        let next = || removals.rows.pop().map(|Reverse(row)| row);
         let rows: Vec<Revision> = std::iter::from_fn(next).take(count).collect();
         self.hooks.rows_removed(rows.len());
         let changes = vec![Change::RowsRemoved(rows)];
         self.backend.enqueue(Batch { position, membership: None, changes });
         if removals.is_empty() {
             *removals = PendingRowDeletions::default();
-            self.backend.removals_are_queued();
         }
     }
 }

@@ -13,7 +13,7 @@ use super::state::MachineState;
 use crate::model::member_info::{MemberInfo, listed};
 
 /// How long a backup waits for the database's writer, and for the entries that are being applied. Either may be blocked
-/// by a full disk. Without them the backup is complete too, but needs more memory, or makes SQLite's WAL grow.
+/// by a full disk. Without them the backup is complete too, but needs more memory.
 const WAIT_MAX: Duration = Duration::from_secs(5);
 
 /// A consistent view of a member's applied state: the rows and the membership.
@@ -42,12 +42,11 @@ impl MachineState {
     /// Freezes the state, with everything that was acknowledged here before the call. Needs no disk space.
     /// Blocks.
     pub(crate) fn freeze(&self, cluster: u64) -> io::Result<FrozenState> {
-        let hold = self.backend.hold_rows();
         let trimmed_at = self.trimmed_at();
         if self.backend.health() != Health::DiskFull {
             self.try_flush()?;
         }
-        let rows = self.backend.export_holding(trimmed_at, hold).map_err(io::Error::other)?;
+        let rows = self.backend.export(trimmed_at).map_err(io::Error::other)?;
         let membership = stored_membership(rows.membership())?;
         let attributes = rows.members().map_err(io::Error::other)?;
         Ok(FrozenState {
@@ -85,7 +84,7 @@ impl MachineState {
         if removals.is_empty() { trimmed_at } else { None }
     }
 
-    /// Commits the earlier deletions, which makes a hold effective. A timeout is not an error.
+    /// Commits the earlier deletions, so that the export need not filter their rows out. A timeout is not an error.
     fn try_flush(&self) -> io::Result<()> {
         let (sender, receiver) = host::thread::oneshot();
         self.backend.flush(Box::new(move |outcome| sender.send(outcome)));

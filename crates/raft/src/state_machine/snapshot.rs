@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use host::task::{blocking, spawn_blocking};
 use openraft::storage::RaftSnapshotBuilder;
-use storage::{FlushDone, Health, LogPosition, RowHold, SnapshotReader, SnapshotWriter};
+use storage::{FlushDone, LogPosition, SnapshotReader, SnapshotWriter};
 use tokio::sync::oneshot;
 
 use super::compact::PendingRowDeletions;
@@ -34,7 +34,7 @@ impl RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder {
     type SnapshotData = SnapshotData;
 
     async fn build_snapshot(&mut self) -> Result<Snapshot, io::Error> {
-        let (meta, reader) = self.0.frozen_view(None).await?;
+        let (meta, reader) = self.0.open_for_transfer().await?;
         host::step("snapshot built").await;
         Ok(Snapshot { meta, snapshot: SnapshotData::Outgoing(Box::new(reader)) })
     }
@@ -75,28 +75,13 @@ impl MachineState {
     }
 
     /// A frozen view for a follower, with its position.
-    pub(crate) async fn open_for_transfer(&self) -> io::Result<(SnapshotMeta, SnapshotReader)> {
-        self.frozen_view(self.backend.hold_rows()).await
-    }
-
+    ///
     /// The log may be purged up to the view's position, so the whole view must be durable. The second sync covers
     /// transactions committed between the first sync and opening the view.
-    async fn frozen_view(
-        &self,
-        hold: Option<RowHold>,
-    ) -> io::Result<(SnapshotMeta, SnapshotReader)> {
-        let mut synced = self.flush_or_sync().await?;
-        // Without its hold a long transfer lets SQLite's WAL grow, and the checkpoint afterwards stalls all writes.
-        for _ in 0..HOLD_FLUSHES_MAX {
-            if hold.as_ref().is_none_or(RowHold::is_effective)
-                || self.backend.health() != Health::Good
-            {
-                break;
-            }
-            synced = self.flush_or_sync().await?;
-        }
+    pub(crate) async fn open_for_transfer(&self) -> io::Result<(SnapshotMeta, SnapshotReader)> {
+        let synced = self.flush_or_sync().await?;
         let backend = self.backend.clone();
-        let reader = spawn_blocking(move || backend.snapshot_holding(hold)).await?;
+        let reader = spawn_blocking(move || backend.snapshot()).await?;
         let reader = reader.map_err(io::Error::other)?;
         if reader.position() > synced {
             self.sync().await?;
@@ -137,7 +122,6 @@ impl MachineState {
         };
         let mut removals = blocking(|| self.changing.lock());
         *removals = PendingRowDeletions::default();
-        self.backend.removals_are_queued();
         let replacement = blocking(|| self.store.begin_replacement());
         let loaded = blocking(|| {
             if writer.is_indexed() {
@@ -192,9 +176,6 @@ impl MachineState {
 /// How long a snapshot waits for queued database writes. On a full disk those entries must stay in the log, and
 /// purging the rest of the log may be the only way to free disk space.
 const FLUSH_TIMEOUT: Duration = Duration::from_secs(2);
-
-/// How many more flushes a transfer waits for the deletions that were under way when it took its hold.
-const HOLD_FLUSHES_MAX: usize = 8;
 
 const COPY_CHUNK_BYTES: usize = 1 << 20;
 

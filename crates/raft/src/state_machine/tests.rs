@@ -309,7 +309,7 @@ async fn a_compaction_applied_while_rows_are_removed_is_finished_too() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn compactions_during_a_backup_delete_their_rows_after_it() {
+async fn backup_keeps_its_rows_without_delaying_compactions() {
     let directory = tempfile::tempdir().expect("a temporary directory");
     let machine = machine(directory.path());
     apply(&machine, (1..10).map(put)).await;
@@ -324,10 +324,6 @@ async fn compactions_during_a_backup_delete_their_rows_after_it() {
     machine.flush().await.expect("on disk");
     assert_eq!(super::export::tests::mains(&frozen), Vec::from_iter(2..=10));
     assert_eq!(super::export::tests::mains(&machine.freeze(7).expect("frozen")), [8, 9, 10]);
-    drop(frozen);
-    assert!(machine.has_rows_to_delete());
-    while machine.compact_step(8, 1) {}
-    machine.flush().await.expect("on disk");
     assert_eq!(stored_revisions(&machine), [8, 9, 10]);
 }
 

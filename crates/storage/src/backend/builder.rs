@@ -1,47 +1,36 @@
 //! Builds a complete database in one pass from imported or restored data, before any process opens it.
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use api::etcdserverpb::AlarmMember;
 use bytes::Bytes;
 use prost::Message;
-use store::{LeaseId, MemberAttributes, Role, User};
+use store::{LeaseId, MemberAttributes, Revision, Role, RowKind, User};
 
 use super::error::BackendError;
-use super::files;
-use super::schema::rows::{self, BulkRow};
-use super::schema::tables::{Tables, commit_merged};
+use super::incoming::IncomingDatabase;
 use super::schema::{self, auth, v2};
 use super::transaction::{insert_alarm, insert_lease, insert_member, member_message};
-use super::write_behind::WriteBehind;
+use crate::history::stored_payload_bytes;
 use crate::position::LogPosition;
 
 /// Number of the only database in its directory.
 const NUMBER: u64 = 1;
 
-/// A transaction ends after this many bytes of records, so that its pages fit SQLite's cache and are written together.
-const COMMIT_BYTES: usize = 1 << 20;
-
 /// A database under construction. It becomes active when [`Self::finish`] returns, and is removed if dropped
 /// earlier.
-pub struct DatabaseBuilder {
-    directory: PathBuf,
-    connection: Tables,
-    uncommitted_bytes: usize,
-    writing_back: WriteBehind,
-    /// Declared after `connection`, so that the connection is closed before the file is removed.
-    unfinished: UnfinishedFile,
-}
+pub struct DatabaseBuilder(IncomingDatabase);
 
-/// A file that is removed unless it gets another name.
-struct UnfinishedFile(PathBuf);
-
-impl Drop for UnfinishedFile {
-    fn drop(&mut self) {
-        // A leftover file is removed when the directory is next opened or rebuilt.
-        let _ = fs::remove_file(&self.0);
-    }
+/// A version of a key.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct BulkRow {
+    /// The revision of this version.
+    pub revision: Revision,
+    /// Whether the row is a write or a deletion.
+    pub kind: RowKind,
+    /// The encoded `mvccpb.KeyValue`.
+    pub record: Vec<u8>,
 }
 
 /// The metadata stored with a database's rows.
@@ -65,35 +54,21 @@ impl DatabaseBuilder {
     pub fn create(directory: &Path) -> Result<Self, BackendError> {
         fs::create_dir_all(directory)
             .map_err(|error| BackendError::io("making", directory, error))?;
-        let path = files::incoming_path(directory, NUMBER);
-        let connection = schema::create(&path)
-            .and_then(|connection| connection.begin().map(|()| connection))
-            .map_err(|error| BackendError::sqlite("making", &path, &error))?;
-        let (directory, unfinished) = (directory.to_owned(), UnfinishedFile(path));
-        let writing_back = WriteBehind::default();
-        Ok(Self { directory, connection, uncommitted_bytes: 0, writing_back, unfinished })
+        IncomingDatabase::create(directory, NUMBER).map(Self)
     }
 
-    /// The length of a record in the database, without SQLite's overhead. Takes as long as compressing the record.
+    /// The most that a record takes in a history file, without its header and its key's copy in the footer. Takes as long as
+    /// compressing the record.
     pub fn stored_bytes(record: &[u8]) -> usize {
-        rows::compressed_if_long(record).len()
+        stored_payload_bytes(record)
     }
 
-    /// Adds versions of keys, fastest in order of revision.
+    /// Adds versions of keys in order of revision, at most a few MiB at a time.
     ///
     /// # Errors
-    /// On an I/O error. The builder must then be dropped.
+    /// On an I/O error, or if a row is out of order or has no valid record.
     pub fn rows(&mut self, versions: &[BulkRow]) -> Result<(), BackendError> {
-        self.run(|connection| rows::insert_all(connection, versions))?;
-        self.uncommitted_bytes += versions.iter().map(|row| row.record.len()).sum::<usize>();
-        if self.uncommitted_bytes >= COMMIT_BYTES {
-            let bytes = std::mem::take(&mut self.uncommitted_bytes);
-            self.run(|connection| commit_merged(connection).and_then(|()| connection.begin()))?;
-            let path = &self.unfinished.0;
-            let went_on = self.writing_back.wrote(path, bytes);
-            went_on.map_err(|error| BackendError::syncing(path, &error))?;
-        }
-        Ok(())
+        self.0.append(versions.iter().map(|row| (row.revision, row.kind, &row.record[..])))
     }
 
     /// Adds a lease and its time to live in seconds.
@@ -101,7 +76,7 @@ impl DatabaseBuilder {
     /// # Errors
     /// On an I/O error.
     pub fn lease(&self, id: LeaseId, ttl_s: i64) -> Result<(), BackendError> {
-        self.run(|connection| insert_lease(connection, id.0, ttl_s))
+        self.0.write(|connection| insert_lease(connection, id.0, ttl_s))
     }
 
     /// Adds a user.
@@ -110,7 +85,7 @@ impl DatabaseBuilder {
     /// On an I/O error.
     pub fn user(&self, user: &User) -> Result<(), BackendError> {
         let encoded = user.to_message().encode_to_vec();
-        self.run(|connection| auth::insert_user(connection, &user.name, &encoded))
+        self.0.write(|connection| auth::insert_user(connection, &user.name, &encoded))
     }
 
     /// Adds a role.
@@ -119,7 +94,7 @@ impl DatabaseBuilder {
     /// On an I/O error.
     pub fn role(&self, role: &Role) -> Result<(), BackendError> {
         let encoded = role.to_message().encode_to_vec();
-        self.run(|connection| auth::insert_role(connection, &role.name, &encoded))
+        self.0.write(|connection| auth::insert_role(connection, &role.name, &encoded))
     }
 
     /// Sets whether authentication is enabled, and the auth revision.
@@ -127,7 +102,7 @@ impl DatabaseBuilder {
     /// # Errors
     /// On an I/O error.
     pub fn auth(&self, is_enabled: bool, revision: u64) -> Result<(), BackendError> {
-        self.run(|connection| {
+        self.0.write(|connection| {
             auth::set_enabled(connection, is_enabled)?;
             auth::set_revision(connection, revision)
         })
@@ -138,7 +113,7 @@ impl DatabaseBuilder {
     /// # Errors
     /// On an I/O error.
     pub fn v2(&self, tree: &store::v2::Tree) -> Result<(), BackendError> {
-        self.run(|connection| {
+        self.0.write(|connection| {
             for (path, node) in tree.nodes() {
                 v2::receive_node(connection, path.as_str(), &node.to_bytes())?;
             }
@@ -152,7 +127,7 @@ impl DatabaseBuilder {
     /// # Errors
     /// On an I/O error.
     pub fn alarm(&self, alarm: AlarmMember) -> Result<(), BackendError> {
-        self.run(|connection| insert_alarm(connection, alarm.member_id, alarm.alarm))
+        self.0.write(|connection| insert_alarm(connection, alarm.member_id, alarm.alarm))
     }
 
     /// Adds a member's published name and client URLs.
@@ -161,7 +136,7 @@ impl DatabaseBuilder {
     /// On an I/O error.
     pub fn member(&self, attributes: &MemberAttributes) -> Result<(), BackendError> {
         let member = member_message(attributes);
-        self.run(|connection| insert_member(connection, member.id, &member.encode_to_vec()))
+        self.0.write(|connection| insert_member(connection, member.id, &member.encode_to_vec()))
     }
 
     /// Completes the database and durably makes it the active one.
@@ -169,31 +144,22 @@ impl DatabaseBuilder {
     /// # Errors
     /// On an I/O error. The directory then has no database.
     pub fn finish(self, standing: &DatabaseMetadata) -> Result<(), BackendError> {
-        self.run(|connection| {
+        self.0.write(|connection| {
             schema::set_meta(connection, schema::META_POSITION, standing.position.to_bytes())?;
             schema::set_meta(connection, schema::META_MEMBERSHIP, &standing.membership[..])?;
             schema::set_meta(connection, schema::META_CURRENT, standing.current)?;
             if let Some(compacted) = standing.compacted {
                 schema::set_meta(connection, schema::META_COMPACTED, compacted)?;
             }
-            connection.commit()
+            Ok(())
         })?;
-        let Self { directory, connection, mut writing_back, unfinished, .. } = self;
-        let path = &unfinished.0;
-        writing_back.wait().map_err(|error| BackendError::syncing(path, &error))?;
-        connection.close().map_err(|error| BackendError::sqlite("closing", path, &error))?;
-        files::make_current(&directory, path, NUMBER).map(drop)
-    }
-
-    fn run<R>(&self, run: impl FnOnce(&Tables) -> rusqlite::Result<R>) -> Result<R, BackendError> {
-        run(&self.connection)
-            .map_err(|error| BackendError::sqlite("writing", &self.unfinished.0, &error))
+        self.0.finish()?.activate(NUMBER)
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use store::{History, Options, Record, RecordView, Revision, RowKind};
+    use store::{History, Options, Record, RecordView};
 
     use super::*;
     use crate::{Backend, BackendOptions};
@@ -211,7 +177,6 @@ mod tests {
     fn bulk_loaded_database_opens_like_a_normal_one() {
         let place = tempfile::tempdir().expect("a directory");
         let mut database = DatabaseBuilder::create(place.path()).expect("made");
-        // Some records use the `tail` table, and some are written with a multi-row insert.
         let value = |main: i64| vec![7; if main % 40 == 5 { 1500 } else { 10 }];
         let rows = (4..100).map(|main| {
             let value = value(main);

@@ -5,10 +5,10 @@ use std::path::{Path, PathBuf};
 
 use host::files::is_full;
 use rusqlite::ffi::{SQLITE_IOERR_SHMSIZE, SQLITE_IOERR_TRUNCATE, SQLITE_IOERR_WRITE};
-use store::MalformedRecord;
 use thiserror::Error;
 
 use crate::REPLACE_IF_QUORUM;
+use crate::history::HistoryFilesError;
 
 /// The database cannot be opened, read or written.
 #[derive(Clone, Debug, Error)]
@@ -48,9 +48,28 @@ pub enum BackendError {
     /// A snapshot stream is damaged, out of order or incomplete.
     #[error("snapshot: {0}")]
     Snapshot(String),
+    /// The cleaner has taken the files of a slow snapshot or export away. The database is intact.
+    #[error("{}", HistoryFilesError::ReaderEnded)]
+    ReaderEnded,
     /// The backend was closed, or stopped after an error that was reported before.
     #[error("the database is closed")]
     Closed,
+}
+
+impl From<HistoryFilesError> for BackendError {
+    fn from(error: HistoryFilesError) -> Self {
+        match error {
+            HistoryFilesError::Io { doing, path, source } => Self::io(doing, &path, source),
+            HistoryFilesError::DiskFull { path } => Self::DiskFull { path },
+            HistoryFilesError::Corrupt { path, offset, reason } => {
+                Self::Corrupt { path, reason: format!("{reason} (at byte {offset})") }
+            }
+            HistoryFilesError::ReaderEnded => Self::ReaderEnded,
+            HistoryFilesError::InvalidRow { .. } | HistoryFilesError::Poisoned(_) => {
+                Self::io("writing", Path::new("the history"), error)
+            }
+        }
+    }
 }
 
 impl BackendError {
@@ -110,7 +129,7 @@ impl BackendError {
     }
 }
 
-/// Whether a statement or a trigger does not fit the stored schema, whose text has no checksum. SQLite gives most of
+/// Whether a statement does not fit the stored schema, whose text has no checksum. SQLite gives most of
 /// these errors the same code as a misplaced `COMMIT`, which is no damage, so only the message tells them apart.
 fn is_schema_mismatch(error: &rusqlite::Error) -> bool {
     const MESSAGES: [&str; 5] = [
@@ -136,10 +155,6 @@ fn is_write_without_space(error: &rusqlite::Error, errno: &io::Error) -> bool {
     let code = error.sqlite_extended_error_code();
     matches!(code, Some(SQLITE_IOERR_WRITE | SQLITE_IOERR_TRUNCATE | SQLITE_IOERR_SHMSIZE))
         && is_full(errno)
-}
-
-pub(super) fn no_record(_: MalformedRecord) -> rusqlite::Error {
-    damaged(3, "the row does not contain a valid record")
 }
 
 pub(super) fn damaged(column: usize, reason: &str) -> rusqlite::Error {

@@ -1,8 +1,9 @@
 //! Tests of the database.
 
-mod free_pages;
+mod cleaning;
 
 use std::ops::ControlFlow;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, mpsc};
 use std::time::{Duration, Instant};
@@ -23,16 +24,6 @@ const DEADLINE: Duration = Duration::from_secs(20);
 
 pub(crate) fn directory() -> TempDir {
     tempfile::tempdir().expect("a temporary directory")
-}
-
-/// A directory with an empty database of format 1.
-pub(crate) fn old_directory() -> TempDir {
-    let place = directory();
-    let tables = schema::create(&files::state_path(place.path(), 1)).unwrap();
-    let sql = "DROP TABLE v2_node; DROP TABLE v2_event; DROP TABLE limits; PRAGMA user_version = 1";
-    tables.execute_batch(sql).unwrap();
-    tables.close().unwrap();
-    place
 }
 
 pub(crate) fn open(directory: &TempDir) -> Backend {
@@ -155,11 +146,9 @@ fn writer_reports_progress_within_one_large_batch() {
         flush(&backend);
         backend.writer_progress().steps - before
     };
-    let inserted = (1..=ROWS).map(|main| row(main, 1)).collect();
-    assert!(steps_of(batch(1, inserted)) >= 30);
-    let removed = (1..ROWS).map(|main| Revision::new(main, 0)).collect();
-    assert!(steps_of(batch(2, vec![Change::RowsRemoved(removed)])) >= 30);
-    assert_eq!(scan(&backend, 1, i64::MAX), [ROWS]);
+    let inserted = (2..=ROWS).map(|main| row(main, 1_000)).collect();
+    let small = steps_of(batch(1, vec![row(1, 1)]));
+    assert!(steps_of(batch(2, inserted)) >= small + 10);
 }
 
 #[test]
@@ -247,16 +236,45 @@ fn everything_is_found_after_a_restart() {
     assert_eq!(store.downgrade_target(), None);
 }
 
-/// Copies the files as they are now, as a kill of the process would leave them.
+/// Copies the files of an idle or closed database, as a kill of the process would leave them.
 pub(crate) fn image(directory: &TempDir) -> TempDir {
     let image = self::directory();
-    for entry in std::fs::read_dir(directory.path()).unwrap() {
-        let entry = entry.unwrap();
-        if !entry.file_name().to_string_lossy().ends_with("-shm") {
-            std::fs::copy(entry.path(), image.path().join(entry.file_name())).unwrap();
+    copy_tree(directory.path(), image.path());
+    image
+}
+
+fn copy_tree(from: &Path, to: &Path) {
+    for entry in std::fs::read_dir(from).unwrap().map(Result::unwrap) {
+        let target = to.join(entry.file_name());
+        if entry.path().is_dir() {
+            std::fs::create_dir(&target).unwrap();
+            copy_tree(&entry.path(), &target);
+        } else if !entry.file_name().to_string_lossy().ends_with("-shm") {
+            std::fs::copy(entry.path(), target).unwrap();
         }
     }
-    image
+}
+
+/// The history files of the active database, in the order of their numbers.
+pub(crate) fn history_files(directory: &TempDir) -> Vec<PathBuf> {
+    let (number, _) = files::current_state(directory.path()).unwrap().unwrap();
+    let entries = std::fs::read_dir(files::history_path(directory.path(), number)).unwrap();
+    let mut paths: Vec<_> = entries.map(|entry| entry.unwrap().path()).collect();
+    paths.sort();
+    paths
+}
+
+/// Flips a bit of the uncompressed value that [`row`] has made for `main`.
+pub(crate) fn damage_value(directory: &TempDir, main: i64) {
+    let start = noise(main.cast_unsigned(), 16);
+    for path in history_files(directory) {
+        let mut bytes = std::fs::read(&path).unwrap();
+        if let Some(at) = bytes.windows(start.len()).position(|run| run == start) {
+            bytes[at] ^= 4;
+            return std::fs::write(path, bytes).unwrap();
+        }
+    }
+    panic!("no file has the value of revision {main}");
 }
 
 #[test]
@@ -301,7 +319,7 @@ fn durable_position_advances_and_wal_stays_bounded_under_load() {
     flush(&backend);
     let wal = files::wal_path(&backend.generation().path);
     let bytes = std::fs::metadata(wal).unwrap().len();
-    assert!(bytes < 40 << 20, "{bytes} bytes for 50 MB of rows");
+    assert!(bytes < 2 << 20, "{bytes} bytes for 50 MB of rows");
 }
 
 pub(crate) fn shrink(backend: &Backend) -> Option<LogPosition> {
@@ -385,24 +403,25 @@ fn a_database_of_a_newer_release_is_refused() {
     let temporary = directory();
     open(&temporary).close();
     let connection = schema::open_writer(&files::state_path(temporary.path(), 1)).unwrap();
-    connection.pragma_update(None, "user_version", 5).unwrap();
+    connection.pragma_update(None, "user_version", 6).unwrap();
     drop(connection);
     let error = Backend::open(BackendOptions::new(temporary.path())).err().expect("refused");
-    assert!(matches!(error, BackendError::Version { version: 5, .. }), "{error}");
+    assert!(matches!(error, BackendError::Version { version: 6, .. }), "{error}");
 }
 
 impl Shared {
-    /// SQLite reports the same error for its own limit as for a full disk.
-    pub(super) fn limit_pages(&self, connection: &rusqlite::Connection) -> rusqlite::Result<()> {
-        let pages = self.pages_max.load(Ordering::Relaxed);
-        connection.query_row(&format!("PRAGMA max_page_count = {pages}"), [], |_| Ok(()))
+    pub(super) fn check_accepts_commits(&self) -> Result<(), BackendError> {
+        if self.rejects_commits.load(Ordering::Relaxed) {
+            return Err(BackendError::DiskFull { path: self.directory.clone() });
+        }
+        Ok(())
     }
 }
 
 impl Backend {
-    /// Simulates a disk on which the database cannot grow, or lifts that limit.
+    /// Simulates a disk that takes the rows of a transaction but not its commit, or ends that.
     pub(crate) fn set_disk_full(&self, is_full: bool) {
-        self.0.shared.pages_max.store(if is_full { 1 } else { 1_000_000 }, Ordering::Relaxed);
+        self.0.shared.rejects_commits.store(is_full, Ordering::Relaxed);
     }
 }
 
@@ -410,14 +429,14 @@ impl Backend {
 fn full_disk_is_reported_loses_nothing_and_clears_automatically() {
     let temporary = directory();
     let backend = open(&temporary);
-    backend.0.shared.pages_max.store(50, Ordering::Relaxed);
+    backend.set_disk_full(true);
     backend.enqueue(batch(1, vec![row(1, 10)]));
     backend.enqueue(batch(2, (2..2_000).map(|main| row(main, 400)).collect()));
     until("the full disk is reported", || backend.health() == Health::DiskFull);
     assert_eq!(scan(&backend, 1, i64::MAX).len(), 1_999, "reads are served");
-    backend.0.shared.pages_max.store(1_000_000, Ordering::Relaxed);
+    backend.set_disk_full(false);
     assert_eq!(flush(&backend), Some(LogPosition::new(1, 2)));
-    assert_eq!(backend.health(), Health::Good);
+    until("writes are accepted", || backend.health() == Health::Good);
     assert_eq!(scan(&backend, 1, i64::MAX).len(), 1_999);
 }
 
@@ -428,7 +447,7 @@ fn a_backend_on_a_full_disk_can_be_closed_and_keeps_what_was_committed() {
         let backend = open(&temporary);
         backend.enqueue(batch(1, vec![row(1, 10)]));
         flush(&backend);
-        backend.0.shared.pages_max.store(1, Ordering::Relaxed);
+        backend.set_disk_full(true);
         backend.enqueue(batch(2, (2..2_000).map(|main| row(main, 400)).collect()));
         until("the full disk is reported", || backend.health() == Health::DiskFull);
         backend.close();
@@ -436,6 +455,10 @@ fn a_backend_on_a_full_disk_can_be_closed_and_keeps_what_was_committed() {
     let backend = open(&temporary);
     assert_eq!(backend.position(), Some(LogPosition::new(1, 1)));
     assert_eq!(scan(&backend, 1, i64::MAX), [1]);
+    // The replay writes the same revisions over the uncommitted ones.
+    backend.enqueue(batch(2, vec![row(2, 400)]));
+    backend.close();
+    assert_eq!(scan(&open(&temporary), 1, i64::MAX), [1, 2]);
 }
 
 #[test]
@@ -451,10 +474,10 @@ fn a_failure_stops_the_writer_and_is_reported_once() {
     .unwrap();
     // Drop the table while the writer is using it.
     let connection = schema::open_writer(&backend.generation().path).unwrap();
-    connection.execute_batch("DROP TABLE version").unwrap();
+    connection.execute_batch("DROP TABLE history_file").unwrap();
     backend.enqueue(batch(1, vec![row(1, 1)]));
     let reason = receiver.recv_timeout(DEADLINE).expect("reported");
-    assert!(reason.contains("version"), "{reason}");
+    assert!(reason.contains("history_file"), "{reason}");
     until("the writer has exited", || matches!(backend.health(), Health::Failed(_)));
     backend.close();
     assert!(receiver.try_recv().is_err(), "once");
@@ -504,28 +527,6 @@ fn transaction_commits_at_the_configured_row_count() {
     until("the fifth row alone waits", || backend.pending_rows() == 1);
     flush(&backend);
     assert_eq!(backend.pending_rows(), 0);
-}
-
-#[test]
-fn few_slow_deletions_are_due_until_a_pass_has_deferred_too_many() {
-    let temporary = directory();
-    let backend = Backend::open(BackendOptions {
-        batching: Batching { delay: Duration::from_secs(86_400), ..Batching::default() },
-        ..BackendOptions::new(temporary.path())
-    })
-    .unwrap();
-    let due_after = |index: i64| {
-        flush(&backend);
-        let rows = (0..400).map(|number| row(400 * index + number, 1_000));
-        backend.enqueue(batch(index as u64, rows.collect()));
-        backend.removals_max()
-    };
-    due_after(1);
-    assert_eq!(due_after(2), 100, "without a measurement, deletions count as slow");
-    backend.permit_removal(Revision::new(400, 0)).unwrap();
-    assert_eq!(due_after(3), 800);
-    backend.removals_are_queued();
-    assert_eq!(due_after(4), 100);
 }
 
 #[test]

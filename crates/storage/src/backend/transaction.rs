@@ -1,26 +1,52 @@
-//! One transaction of the writer: changes become rows.
-
-use std::time::Duration;
+//! One transaction of the writer: changes become rows of the history files and of the tables.
 
 use api::etcdserverpb::Member;
-use host::Instant;
 use prost::Message;
 use rusqlite::types::ValueRef::Integer;
 use store::{Change, Revision};
 
-use super::schema::rows::{self, BulkRow};
+use super::error::BackendError;
 use super::schema::table::Table;
 use super::schema::tables::Tables;
 use super::schema::{self, auth, lease_checkpoints, v2};
 use super::state::pending::Batch;
 use super::state::progress::ProgressCounters;
+use crate::history::HistoryFiles;
 use crate::position::LogPosition;
 
-/// Rows that are inserted between two reports of progress. On a busy CPU, all rows of a transaction can take as long as
-/// a stalled disk.
-const ROWS_PER_STEP: usize = 512;
+/// Rows, and bytes of records, that are appended together between two reports of progress. One append is never split between files.
+const STEP_ROWS: usize = 4096;
+const STEP_BYTES: usize = 1 << 20;
 
-/// An open transaction. It commits all of its batches or none, so that the writer can retry any prefix of them.
+/// Appends the rows of `batches` that follow `after`, and marks the rows that they remove. SQLite's rollback undoes neither.
+pub(super) fn write_history(
+    history: &mut HistoryFiles,
+    batches: &[Batch],
+    after: Revision,
+    progress: &ProgressCounters,
+) -> Result<(), BackendError> {
+    let changes = batches.iter().flat_map(|batch| &batch.changes);
+    let (mut step, mut bytes) = (Vec::new(), 0);
+    for row in changes.clone().flat_map(Change::rows).skip_while(|row| row.0 <= after) {
+        bytes += row.2.len();
+        step.push(row);
+        if step.len() == STEP_ROWS || bytes >= STEP_BYTES {
+            history.append(step.drain(..))?;
+            progress.step();
+            bytes = 0;
+        }
+    }
+    history.append(step)?;
+    for change in changes {
+        if let Change::RowsRemoved(revisions) = change {
+            history.mark(revisions);
+            progress.step();
+        }
+    }
+    Ok(())
+}
+
+/// An open transaction of SQLite. It commits all of its batches or none.
 pub(super) struct Transaction<'a> {
     connection: &'a Tables,
     progress: &'a ProgressCounters,
@@ -30,8 +56,6 @@ pub(super) struct Transaction<'a> {
     is_inside_batch: bool,
     /// Newest main revision written.
     current: Option<i64>,
-    /// Rows that are buffered because a multi-row insert costs half as much.
-    versions: Vec<BulkRow<&'a [u8]>>,
     v2: v2::Changes,
     auth: auth::Changes<'a>,
 }
@@ -50,7 +74,6 @@ impl<'a> Transaction<'a> {
             position,
             is_inside_batch: false,
             current: None,
-            versions: Vec::new(),
             v2,
             auth: auth::Changes::default(),
         })
@@ -59,21 +82,11 @@ impl<'a> Transaction<'a> {
     pub fn apply(&mut self, change: &'a Change) -> rusqlite::Result<()> {
         self.is_inside_batch = true;
         match change {
-            Change::Row(row) => {
-                self.current = self.current.max(Some(row.revision.main));
-                let (revision, kind, record) = (row.revision, row.kind, row.record.as_bytes());
-                self.versions.push(BulkRow { revision, kind, record });
+            Change::Row(_) | Change::Tombstones(_) => {
+                self.current = self.current.max(change.last_revision().map(|last| last.main));
                 Ok(())
             }
-            Change::Tombstones(rows) => {
-                self.current = self.current.max(Some(rows.last_revision().main));
-                for (revision, kind, record) in change.rows() {
-                    self.versions.push(BulkRow { revision, kind, record });
-                }
-                // A buffer for the whole deletion would take more memory than its packed rows.
-                self.write_versions()
-            }
-            Change::RowsRemoved(revisions) => self.remove_rows(revisions).map(drop),
+            Change::RowsRemoved(_) => Ok(()),
             Change::Compacted(revision) => {
                 schema::set_meta(self.connection, schema::META_COMPACTED, *revision)
             }
@@ -113,26 +126,6 @@ impl<'a> Transaction<'a> {
         }
     }
 
-    /// Deletes compacted rows. Returns the time that the deletions took.
-    pub fn remove_rows(&mut self, revisions: &[Revision]) -> rusqlite::Result<Duration> {
-        // Some buffered rows may be among those to delete.
-        self.write_versions()?;
-        let begin = Instant::now();
-        for revision in revisions {
-            rows::remove(self.connection, *revision)?;
-            self.progress.step();
-        }
-        Ok(begin.elapsed())
-    }
-
-    fn write_versions(&mut self) -> rusqlite::Result<()> {
-        for part in std::mem::take(&mut self.versions).chunks(ROWS_PER_STEP) {
-            rows::insert_all(self.connection, part)?;
-            self.progress.step();
-        }
-        Ok(())
-    }
-
     pub fn finish(&mut self, batch: &Batch) -> rusqlite::Result<()> {
         self.position = Some(batch.position);
         self.is_inside_batch = false;
@@ -146,7 +139,6 @@ impl<'a> Transaction<'a> {
     pub fn commit(mut self, freed_bytes: u64) -> rusqlite::Result<Option<LogPosition>> {
         assert!(!self.is_inside_batch, "rows are committed with the position of their batch");
         assert!(!self.connection.is_autocommit(), "rows and digests share one transaction");
-        self.write_versions()?;
         self.v2.write(self.connection)?;
         self.auth.write(self.connection)?;
         if let Some(position) = self.position {

@@ -1,119 +1,62 @@
-//! The writer's thread: one connection, one transaction at a time, off the reply path.
+//! The writer's thread: one transaction at a time, off the reply path.
 
+mod cleaning;
+pub(super) mod database;
 mod free_space;
-mod migrate;
-mod shrink;
-mod vacuum;
 
-use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use host::Instant;
-use host::files::File;
-use rusqlite::Connection;
 use store::{Change, Revision};
 
 use super::error::BackendError;
-use super::files::{self, wal_path};
-use super::read::generation::Generation;
-use super::read::revisions::Revisions;
-use super::schema;
-use super::schema::migration::Migration;
-use super::schema::tables::Tables;
-use super::sqlite::merge::{self, FirstFrame};
-use super::state::pending::{Batch, FlushDone, Received, Work, WriterRequest, weight_of};
+use super::files;
+use super::incoming::IncomingFiles;
+use super::schema::catalogue;
+use super::state::pending::{Batch, FlushDone, Work, WriterRequest, weight_of};
 use super::state::shared::Shared;
-use super::transaction::Transaction;
+use super::transaction::{Transaction, write_history};
+use crate::history::Catalogue;
 use crate::position::LogPosition;
+use cleaning::Cleaning;
+use database::Database;
 use free_space::FreeSpace;
-use shrink::Shrinking;
 
-/// The write-ahead file is fsynced and checkpointed when it holds this many bytes of pages. Kept small, because a
-/// raft log write waits for all earlier I/O on the same disk.
+/// A commit is synced after this many bytes of records, and the write-ahead file is checkpointed when it holds as many
+/// bytes of pages. Kept small, because a raft log write waits for all earlier I/O on the same disk.
 const CHECKPOINT_BYTES: u64 = 1 << 20;
 /// Pause before the next attempt while the disk is full.
 const FULL_RETRY: Duration = Duration::from_millis(500);
 /// Nice value of the thread: replies come first.
 const NICE: i32 = 5;
 
-const PAGE_BYTES: u64 = 4096;
-
 pub(super) struct Writer {
     shared: Arc<Shared>,
-    connection: Tables,
-    path: PathBuf,
-    wal: Arc<dyn File>,
-    /// Pages in the write-ahead file, as SQLite reports them after each commit on this thread.
-    wal_pages: Arc<AtomicU64>,
-    /// The position of the last committed transaction.
-    committed: Option<LogPosition>,
-    /// Pages in the write-ahead file at the last checkpoint, complete or not.
-    checkpointed_pages: u64,
+    database: Database,
+    /// The number of the database from which this one was converted, until the first write.
+    original: Option<u64>,
+    /// Bytes of records that were committed since the last fsync of the write-ahead file.
+    unsynced_bytes: u64,
     free_space: FreeSpace,
-    /// There may be rows to migrate or free pages to release.
-    housekeeping: bool,
-    vacuum: vacuum::Schedule,
-    shrinking: Shrinking,
-    /// `None` before the first write.
-    migration: Option<Migration>,
-}
-
-/// The pages of the database.
-struct PageCounts {
-    all: i64,
-    free: i64,
-}
-
-/// Why a transaction failed.
-enum Failure {
-    Full,
-    Fatal(BackendError),
+    cleaning: Cleaning,
 }
 
 impl Writer {
-    /// Takes over a connection that `schema::open_writer` made, and syncs what it finds.
+    /// Takes over an open database, and syncs what it finds.
     pub fn new(
         shared: Arc<Shared>,
-        connection: Connection,
-        path: &Path,
+        database: Database,
+        original: Option<u64>,
     ) -> Result<Self, BackendError> {
-        let wal = open_wal(&connection, path)?;
-        let committed = schema::position(&connection)
-            .map_err(|error| BackendError::sqlite("reading", path, &error))?;
-        let connection = Tables::new(connection, shared.view.read().generation.baseline.clone());
-        let mut writer = Self {
-            shared,
-            connection,
-            path: path.to_owned(),
-            wal,
-            wal_pages: Arc::default(),
-            committed,
-            checkpointed_pages: 0,
-            free_space: FreeSpace::default(),
-            housekeeping: false,
-            vacuum: vacuum::Schedule::default(),
-            shrinking: Shrinking::default(),
-            migration: None,
-        };
-        writer.watch_wal()?;
+        let (free_space, cleaning) = Default::default();
+        let mut writer =
+            Self { shared, database, original, unsynced_bytes: 0, free_space, cleaning };
         writer.sync()?;
         writer.note_size()?;
         writer.check_free_space();
         Ok(writer)
-    }
-
-    fn watch_wal(&mut self) -> Result<(), BackendError> {
-        let pages = Arc::new(AtomicU64::new(0));
-        self.wal_pages = pages.clone();
-        self.checkpointed_pages = 0;
-        self.connection
-            .wal_hook(Some(move |_: &mut rusqlite::hooks::Wal, count| {
-                pages.store(u64::try_from(count).unwrap_or(0), Ordering::Relaxed);
-                Ok(())
-            }))
-            .map_err(|error| BackendError::sqlite("opening", &self.path, &error))
     }
 
     /// Works until the backend is closed or fails.
@@ -125,235 +68,151 @@ impl Writer {
         }
         let end = outcome.err().unwrap_or(BackendError::Closed);
         self.shared.queue.end(&end);
-        self.shrinking.end(&Err(end));
+        self.cleaning.end_defragmentation(&Err(end));
     }
 
     fn work(&mut self) -> Result<(), BackendError> {
         loop {
-            let work = self.shared.queue.next(self.spare_time_wanted());
+            let due_times = [self.cleaning.due_at, self.free_space.recheck_at];
+            let work = self.shared.queue.next(due_times.into_iter().flatten().min());
             self.shared.progress.begin();
             match work {
                 Work::Commit(batches) => {
                     if !self.commit(&batches)? {
                         return Ok(());
                     }
-                    self.shared.queue.finish_commit();
-                    // Under load there is no idle moment.
-                    self.shrink_step()?;
                 }
                 Work::Sync(waiting) => self.sync_for(waiting)?,
-                Work::WriterRequest(WriterRequest::Shrink(done)) => self.begin_to_shrink(done),
-                Work::WriterRequest(WriterRequest::Flush(done)) => {
-                    let outcome = self.sync();
-                    done(outcome.clone().map(|()| self.committed));
-                    outcome?;
-                }
+                Work::WriterRequest(WriterRequest::Shrink(done)) => self.defragment(done),
+                Work::WriterRequest(WriterRequest::Flush(done)) => self.sync_for(vec![done])?,
                 Work::WriterRequest(WriterRequest::Install(received, done)) => {
-                    let outcome = self.install(*received);
+                    let outcome = self.install(received);
                     done(outcome.clone());
                     outcome?;
                 }
-                Work::Idle if self.shrinking.is_wanted() => self.shrink_step()?,
-                Work::Idle if self.housekeeping => {
-                    let begin = Instant::now();
-                    self.housekeeping = self.tidy_step()?;
-                    self.vacuum.stepped(self.housekeeping, begin.elapsed(), Instant::now());
+                Work::Idle => {
+                    self.clean(0)?;
+                    self.recheck_free_space_if_due()?;
                 }
-                Work::Idle => self.reclaim_space()?,
-                // SQLite checkpoints only when the last connection closes, and an idle reader may outlive the
-                // writer. The database file of a stopped member must be complete on its own.
-                Work::Close => return self.sync().and_then(|()| self.checkpoint(None)),
+                Work::Close => return self.close(),
             }
             self.shared.progress.complete();
         }
     }
 
-    /// When the next background work is due, if there is any.
-    fn spare_time_wanted(&self) -> Option<Instant> {
-        if !self.housekeeping && !self.shrinking.is_wanted() {
-            return self.free_space.recheck_at;
-        }
-        let is_urgent =
-            self.shrinking.is_wanted() || self.is_migrating() || self.free_space.is_short();
-        if let Some(due_at) = self.vacuum.due_at()
-            && !is_urgent
-        {
-            return Some(due_at);
-        }
-        Some(Instant::now())
-    }
-
-    /// Runs one step of migration or vacuuming. Returns true if there may be more.
-    fn tidy_step(&mut self) -> Result<bool, BackendError> {
-        match self.migrate_step() {
-            // Both need space in the write-ahead file. The next deletion triggers another attempt.
-            Err(BackendError::DiskFull { .. }) => Ok(false),
-            Ok(false) => self.vacuum_step(),
-            outcome => outcome,
-        }
-    }
-
     /// Commits, trying again while the disk is full. False when the backend is closed meanwhile:
     /// the log still holds what was not committed.
-    fn commit(&mut self, mut batches: &[Batch]) -> Result<bool, BackendError> {
-        let mut is_log_short = false;
-        while !batches.is_empty() {
+    fn commit(&mut self, batches: &[Batch]) -> Result<bool, BackendError> {
+        let (mut appended, mut has_freed_space) = (Revision::default(), false);
+        loop {
             self.shared.progress.step();
-            let count = self.free_space.fitting(batches);
             let begin = Instant::now();
-            match self.transaction(&batches[..count]) {
-                Ok(first_frame) => {
-                    host::step("database committed");
-                    self.after_commit(&batches[..count], begin, first_frame)?;
-                    batches = &batches[count..];
-                    is_log_short = false;
-                }
-                Err(Failure::Fatal(error)) => return Err(error),
-                Err(Failure::Full) => {
-                    self.refuse_growth();
-                    if !is_log_short {
-                        // Truncating the write-ahead file may free enough space.
-                        self.shorten_log()?;
-                        is_log_short = true;
-                        continue;
-                    }
-                    if self.shared.queue.pause(FULL_RETRY) {
-                        return Ok(false);
-                    }
-                    // A waiting sync may let the caller purge the raft log and so free disk space.
-                    let waiting = self.shared.queue.take_syncs();
-                    self.sync_for(waiting)?;
-                    is_log_short = false;
-                }
+            match self.transaction(batches, appended) {
+                Ok(()) => return self.after_commit(batches, begin).map(|()| true),
+                Err(BackendError::DiskFull { .. }) => self.refuse_growth(),
+                Err(error) => return Err(error),
             }
+            // The history files may have rows of these batches now, so nothing else can be committed before them.
+            appended = self.database.history.last_revision();
+            if !has_freed_space {
+                self.shorten_log()?;
+                self.database.history.release_space()?;
+            } else if self.shared.queue.pause(FULL_RETRY) {
+                return Ok(false);
+            } else {
+                // A waiting sync may let the caller purge the raft log and so free disk space.
+                let waiting = self.shared.queue.take_syncs();
+                self.sync_for(waiting)?;
+            }
+            has_freed_space = !has_freed_space;
         }
-        Ok(true)
     }
 
     /// Updates the writer's state after a transaction that started at `begin`.
-    fn after_commit(
-        &mut self,
-        batches: &[Batch],
-        begin: Instant,
-        first_frame: Option<FirstFrame>,
-    ) -> Result<(), BackendError> {
+    fn after_commit(&mut self, batches: &[Batch], begin: Instant) -> Result<(), BackendError> {
         if let Some(last) = last_row(batches) {
             self.shared.view.write().overlay.drop_through(last);
         }
         let size = weight_of(batches);
-        let pages = self.pages_to_checkpoint() as usize;
-        let removals_per_row = {
-            let mut pace = self.shared.removal_pace.lock();
-            pace.committed(size, pages);
-            pace.per_new_row(self.shared.allocated_bytes.load(Ordering::Relaxed), begin)
-        };
-        self.shared.queue.committed(size, removals_per_row);
-        self.sync_and_checkpoint(first_frame)?;
+        self.shared.queue.committed(size);
+        self.unsynced_bytes += size.bytes as u64;
+        self.sync_and_checkpoint()?;
         self.note_size()?;
         self.check_free_space();
-        // Resume a migration that a long read or a full disk has interrupted.
-        self.housekeeping |=
-            self.is_migrating() && !self.free_space.is_short() && !self.is_log_long();
-        if self.housekeeping {
-            self.vacuum.committed(Instant::now());
-        }
         if let Some(observer) = &self.shared.commit_observer {
             observer(begin.elapsed());
         }
-        Ok(())
+        // Under load there is no idle moment.
+        self.clean(size.bytes)
     }
 
-    fn transaction(&mut self, batches: &[Batch]) -> Result<Option<FirstFrame>, Failure> {
-        match self.upgrade().and_then(|()| merge::transaction(|| self.write(batches))) {
-            Ok(first_frame) => Ok(first_frame),
-            Err(error) => match self.undo(&error) {
-                BackendError::DiskFull { .. } => Err(Failure::Full),
-                error => Err(Failure::Fatal(error)),
-            },
-        }
-    }
-
-    /// Rolls back a failed transaction and classifies its error.
-    fn undo(&self, error: &rusqlite::Error) -> BackendError {
-        // Before the rollback, which may overwrite `errno`.
-        let error = BackendError::sqlite("writing", &self.path, error);
-        if !self.connection.is_autocommit() {
-            // A failed rollback shows in the next attempt, as an error of its own.
-            let _ = self.connection.execute_batch("ROLLBACK");
-        }
-        error
-    }
-
-    fn write(&mut self, batches: &[Batch]) -> rusqlite::Result<()> {
+    /// Commits `batches`, whose rows up to `appended` are in the history files, with every change by the cleaner.
+    fn transaction(&mut self, batches: &[Batch], appended: Revision) -> Result<(), BackendError> {
+        self.remove_original()?;
+        let history = &mut self.database.history;
+        write_history(history, batches, appended, &self.shared.progress)?;
+        self.shared.progress.step();
+        let listed = history.sync()?;
+        host::step("history synced");
         #[cfg(test)]
-        self.shared.limit_pages(&self.connection)?;
-        let mut transaction =
-            Transaction::begin(&self.connection, &self.shared.progress, self.committed)?;
-        for batch in batches {
-            self.shared.progress.step();
-            for change in &batch.changes {
-                self.housekeeping |= match change {
-                    Change::RowsRemoved(_) => true,
-                    Change::V2(applied) => !applied.removed.is_empty(),
-                    _ => false,
-                };
-                if let Change::RowsRemoved(rows) = change {
-                    let took = transaction.remove_rows(rows)?;
-                    self.shared.removal_pace.lock().measured(rows.len(), took, Instant::now());
-                } else {
-                    transaction.apply(change)?;
-                }
-            }
-            transaction.finish(batch)?;
-        }
-        self.committed = transaction.commit(self.truncatable_bytes())?;
+        self.shared.check_accepts_commits()?;
+        self.database.check_commit_fits()?;
+        let written = self.write_tables(batches, &listed);
+        self.database.position = written.map_err(|error| self.database.undo(&error))?;
+        self.database.history.confirm_committed(&listed);
+        self.database.catalogue = listed;
         if let Some(membership) = batches.iter().rev().find_map(|batch| batch.membership.clone()) {
             self.shared.state.lock().membership = Some(membership);
         }
+        host::step("database committed");
         Ok(())
     }
 
-    /// The first commit after a complete checkpoint truncates a write-ahead file that a long read has made grow. On a
-    /// disk that discards blocks, that takes about a second for each gigabyte.
-    fn truncatable_bytes(&self) -> u64 {
-        let is_checkpoint_incomplete = self.checkpointed_pages > 0;
-        if is_checkpoint_incomplete {
-            return 0;
+    /// Returns the new position.
+    fn write_tables(
+        &self,
+        batches: &[Batch],
+        listed: &Catalogue,
+    ) -> rusqlite::Result<Option<LogPosition>> {
+        let Self { database, shared, .. } = self;
+        let mut transaction =
+            Transaction::begin(&database.tables, &shared.progress, database.position)?;
+        for batch in batches {
+            shared.progress.step();
+            batch.changes.iter().try_for_each(|change| transaction.apply(change))?;
+            transaction.finish(batch)?;
         }
-        let wal_bytes = self.wal_pages.load(Ordering::Relaxed) * PAGE_BYTES;
-        wal_bytes.saturating_sub(schema::WAL_BYTES_KEPT.unsigned_abs())
+        catalogue::write(&database.tables, &database.catalogue, listed)?;
+        transaction.commit(database.truncatable_bytes())
     }
 
-    /// The pages that were added to the write-ahead file since the last checkpoint.
-    fn pages_to_checkpoint(&mut self) -> u64 {
-        let pages = self.wal_pages.load(Ordering::Relaxed);
-        if pages < self.checkpointed_pages {
-            // SQLite has restarted the write-ahead file.
-            self.checkpointed_pages = 0;
-        }
-        pages - self.checkpointed_pages
+    /// Makes a converted database the one that a start finds.
+    fn remove_original(&mut self) -> Result<(), BackendError> {
+        let Some(number) = self.original.take() else { return Ok(()) };
+        let directory = &self.shared.directory;
+        self.shared.progress.step_over(files::state_bytes(directory, number));
+        files::remove_state(directory, number)
     }
 
-    /// `newest` must be of the last commit. Without it, the checkpoint writes one page per call.
-    fn sync_and_checkpoint(&mut self, newest: Option<FirstFrame>) -> Result<(), BackendError> {
+    fn sync_and_checkpoint(&mut self) -> Result<(), BackendError> {
         let bytes_max =
             host::limit("database checkpoint bytes", CHECKPOINT_BYTES, 131_072..=524_288);
-        if self.pages_to_checkpoint() * PAGE_BYTES >= bytes_max {
+        if self.database.bytes_to_checkpoint() >= bytes_max {
             self.sync()?;
-            self.checkpoint(newest)?;
+            self.checkpoint()
+        } else if self.unsynced_bytes >= bytes_max {
+            self.sync()
+        } else {
+            Ok(())
         }
-        Ok(())
     }
 
-    /// Makes what is committed durable. In NORMAL mode SQLite syncs the write-ahead file only
-    /// around a checkpoint; its frames carry checksums, so that once the file is synced, recovery
-    /// finds the last commit in it.
+    /// Makes what is committed durable.
     fn sync(&mut self) -> Result<(), BackendError> {
         self.shared.progress.step();
-        self.wal
-            .sync()
-            .map_err(|error| BackendError::io("syncing", &wal_path(&self.path), error))?;
-        self.shared.state.lock().durable = self.committed;
+        self.database.sync()?;
+        self.unsynced_bytes = 0;
+        self.shared.state.lock().durable = self.database.position;
         Ok(())
     }
 
@@ -362,28 +221,14 @@ impl Writer {
             return Ok(());
         }
         let outcome = self.sync();
-        waiting.into_iter().for_each(|done| done(outcome.clone().map(|()| self.committed)));
+        waiting.into_iter().for_each(|done| done(outcome.clone().map(|()| self.database.position)));
         outcome
     }
 
-    /// Checkpoints the write-ahead file as far as readers allow. If all of it was copied and no reader uses it, the
-    /// next transaction restarts the file. An open snapshot reader prevents that, and the file grows until it is
-    /// closed.
-    fn checkpoint(&mut self, newest: Option<FirstFrame>) -> Result<(), BackendError> {
-        self.begin_checkpoint_step();
-        let is_all = |row: &rusqlite::Row<'_>| Ok(row.get::<_, i64>(1)? == row.get::<_, i64>(2)?);
-        let copy = || self.connection.query_row("PRAGMA wal_checkpoint(PASSIVE)", [], is_all);
-        let outcome = match newest {
-            Some(newest) => merge::checkpoint(newest, copy),
-            None => copy(),
-        };
-        self.checkpointed_pages = match outcome {
-            Ok(true) => 0,
-            _ => self.wal_pages.load(Ordering::Relaxed),
-        };
-        let outcome = outcome.map(drop);
-        match outcome.map_err(|error| BackendError::sqlite("copying", &self.path, &error)) {
-            // Nothing is lost: the pages stay in the write-ahead file.
+    fn checkpoint(&mut self) -> Result<(), BackendError> {
+        // After a long read, one checkpoint copies all that was written meanwhile.
+        self.shared.progress.step_over(self.database.wal_bytes());
+        match self.database.checkpoint() {
             Err(BackendError::DiskFull { .. }) => {
                 self.refuse_growth();
                 Ok(())
@@ -392,71 +237,60 @@ impl Writer {
         }
     }
 
-    /// After a long read, one checkpoint copies all that was written meanwhile.
-    fn begin_checkpoint_step(&self) {
-        self.shared.progress.step_over(self.wal_pages.load(Ordering::Relaxed) * PAGE_BYTES);
+    /// Checkpoints and truncates the write-ahead file. If the database cannot grow, the remaining pages stay there.
+    fn shorten_log(&mut self) -> Result<(), BackendError> {
+        self.sync()?;
+        self.shared.progress.step_over(self.database.wal_bytes());
+        match self.database.truncate_wal() {
+            Err(BackendError::DiskFull { .. }) => Ok(()),
+            outcome => outcome,
+        }
     }
 
-    /// Publishes the size of the database, including pages that are still in the write-ahead file.
     fn note_size(&self) -> Result<(), BackendError> {
-        let PageCounts { all, free } = self.page_counts()?;
-        self.shared.allocated_bytes.store(all.unsigned_abs() * PAGE_BYTES, Ordering::Relaxed);
-        self.shared.free_page_bytes.store(free.unsigned_abs() * PAGE_BYTES, Ordering::Relaxed);
+        let history = &self.database.history;
+        let (history_bytes, live_bytes) = (history.bytes_on_disk(), history.live_bytes());
+        let bytes = self.database.tables_bytes()? + history_bytes;
+        self.shared.allocated_bytes.store(bytes, Ordering::Relaxed);
+        self.shared.reclaimable_bytes.store(history_bytes - live_bytes, Ordering::Relaxed);
         Ok(())
     }
 
-    fn page_counts(&self) -> Result<PageCounts, BackendError> {
-        let pragma = |name| {
-            let value = self.connection.pragma_query_value(None, name, |row| row.get(0));
-            value.map_err(|error| BackendError::sqlite("reading", &self.path, &error))
-        };
-        Ok(PageCounts { all: pragma("page_count")?, free: pragma("freelist_count")? })
-    }
-
     /// Activates a received database. All earlier batches are committed by now, and the snapshot supersedes them.
-    fn install(&mut self, received: Received) -> Result<(), BackendError> {
+    fn install(&mut self, received: IncomingFiles) -> Result<(), BackendError> {
+        self.remove_original()?;
         let old_bytes = self.shared.allocated_bytes.load(Ordering::Relaxed);
-        let directory = &self.shared.directory;
-        let number = self.shared.view.read().generation.number + 1;
-        let path = files::make_current(directory, &received.path, number)?;
-        let connection = schema::open_writer(&path)?;
-        let wal = open_wal(&connection, &path)?;
-        let generation = Arc::new(Generation::open(number, &path)?);
-        let connection = Tables::new(connection, generation.baseline.clone());
-        let old = {
+        let old_number = self.database.number;
+        received.activate(old_number + 1)?;
+        self.shared.progress.step_over(files::state_bytes(&self.shared.directory, old_number + 1));
+        let database = Database::open(&self.shared.directory, old_number + 1)?;
+        let (generation, membership) = (database.generation(), database.membership()?);
+        let old_generation = {
             let mut view = self.shared.view.write();
             view.overlay.clear();
-            view.revisions = Revisions::default();
-            view.awaits_load = true;
             std::mem::replace(&mut view.generation, generation)
         };
         self.shared.queue.discard();
-        (self.connection, self.wal, self.path) = (connection, wal, path);
-        self.committed = received.position;
-        self.migration = None;
-        self.watch_wal()?;
+        self.database = database;
+        drop(old_generation);
         self.note_size()?;
-        self.shared.state.lock().membership = received.membership.clone();
+        self.shared.state.lock().membership = membership;
         self.sync()?;
         self.shared.progress.step_over(old_bytes);
-        assert!(old.path != self.path, "the active database is never removed");
-        files::remove_state(&self.shared.directory, old.number)
+        assert!(old_number != self.database.number, "the active database is never removed");
+        files::remove_state(&self.shared.directory, old_number)
     }
-}
 
-/// Opens a separate handle on the write-ahead file for fsyncs, and makes its directory entry durable. SQLite holds
-/// its locks on other files, so closing this handle releases none.
-fn open_wal(connection: &Connection, path: &Path) -> Result<Arc<dyn File>, BackendError> {
-    // The file comes into being with the first transaction.
-    connection
-        .execute_batch("BEGIN IMMEDIATE; DELETE FROM meta WHERE name = ''; COMMIT")
-        .map_err(|error| BackendError::sqlite_read("opening", path, &error))?;
-    let wal = wal_path(path);
-    let file = host::files::current()
-        .open(&wal)
-        .map_err(|error| BackendError::io("opening", &wal, error))?;
-    files::sync_directory(path.parent().expect("the database is in a directory"))?;
-    Ok(file)
+    fn close(&mut self) -> Result<(), BackendError> {
+        if self.original.is_some() {
+            // The next start would convert the original again, and the previous release does not remove history files.
+            return files::remove_state(&self.shared.directory, self.database.number);
+        }
+        // SQLite checkpoints only when the last connection closes, and an idle reader may outlive the writer. The
+        // database of a stopped member must be complete without its write-ahead file.
+        self.sync()?;
+        self.checkpoint()
+    }
 }
 
 fn last_row(batches: &[Batch]) -> Option<Revision> {

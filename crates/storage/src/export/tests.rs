@@ -6,7 +6,7 @@ use store::{AuthChange, Change, LeaseId, Previous, Record, Role, Row as StoreRow
 use tempfile::TempDir;
 
 use super::*;
-use crate::backend::tests::{batch, flush, until};
+use crate::backend::tests::{batch, damage_value, flush, until};
 use crate::{BackendOptions, Health};
 
 fn open(directory: &TempDir) -> Backend {
@@ -197,9 +197,9 @@ fn corrupt_row_fails_the_export() {
     let backend = open(&temporary);
     backend.enqueue(batch(1, history()));
     flush(&backend);
-    let path = temporary.path().join("state-00000001.db");
-    let damage = "UPDATE version SET record = X'FF' WHERE main = 4";
-    Connection::open(path).unwrap().execute_batch(damage).unwrap();
+    backend.enqueue(batch(2, vec![crate::backend::tests::row(9, 100)]));
+    flush(&backend);
+    damage_value(&temporary, 9);
     let mut seen = 0;
     let visit = |_: ExportedRow<'_>| {
         seen += 1;
@@ -207,7 +207,7 @@ fn corrupt_row_fails_the_export() {
     };
     let outcome = backend.export(None).unwrap().each_row(visit);
     assert!(matches!(outcome, Err(BackendError::Corrupt { .. })), "{outcome:?}");
-    assert!(seen <= 2, "{seen} rows, so the damaged one or a later one was visited");
+    assert_eq!(seen, 7, "only the rows before the damaged one are visited");
 }
 
 #[test]

@@ -1,13 +1,11 @@
 //! The v2 keys of an export.
 
-use rusqlite::Row;
 use store::v2::{Event, Path};
 
 use super::uncommitted::merge;
 use super::{Export, damaged};
 use crate::backend::BackendError;
 use crate::backend::schema::table::Table;
-use crate::backend::schema::v2;
 
 impl Export {
     /// Every v2 node: its path and its encoding.
@@ -19,7 +17,7 @@ impl Export {
         visit: impl FnMut(&str, &[u8]) -> Result<(), E>,
     ) -> Result<(), E> {
         merge(&self.uncommitted.v2_nodes, visit, |stored| {
-            self.each_v2(Table::V2_NODE, "SELECT * FROM v2_node ORDER BY path", |row| {
+            self.each_pair(Table::V2_NODE, &["SELECT * FROM v2_node ORDER BY path"], |row| {
                 Ok(stored(row.get_ref(0)?.as_str()?, row.get_ref(1)?.as_blob()?))
             })
         })
@@ -41,7 +39,7 @@ impl Export {
             visit(event.map_err(|error| E::from(self.failed(&error)))?)
         };
         merge(&self.uncommitted.v2_events, decode, |stored| {
-            self.each_v2(Table::V2_EVENT, "SELECT * FROM v2_event ORDER BY idx", |row| {
+            self.each_pair(Table::V2_EVENT, &["SELECT * FROM v2_event ORDER BY idx"], |row| {
                 let index: i64 = row.get(0)?;
                 Ok(stored(&index.cast_unsigned(), row.get_ref(1)?.as_blob()?))
             })
@@ -56,21 +54,8 @@ impl Export {
         if let Some(node) = self.uncommitted.v2_nodes.get(path.as_str()) {
             return Ok(node.is_some());
         }
-        let find = || {
-            let sql = "SELECT 1 FROM v2_node WHERE path = ?1";
-            Ok(v2::is_there(self.tables())?
-                && self.tables().prepare(sql)?.exists([path.as_str()])?)
-        };
-        find().map_err(|error| self.failed(&error))
-    }
-
-    fn each_v2<E: From<BackendError>>(
-        &self,
-        table: Table,
-        query: &str,
-        visit: impl FnMut(&Row<'_>) -> rusqlite::Result<Result<(), E>>,
-    ) -> Result<(), E> {
-        let has_tables = v2::is_there(self.tables()).map_err(|error| self.failed(&error))?;
-        if has_tables { self.each_pair(table, &[query], visit) } else { Ok(()) }
+        let sql = "SELECT 1 FROM v2_node WHERE path = ?1";
+        let found = self.tables().prepare(sql).and_then(|mut it| it.exists([path.as_str()]));
+        found.map_err(|error| self.failed(&error))
     }
 }

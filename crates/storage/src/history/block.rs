@@ -35,6 +35,11 @@ pub(super) fn encode(buffer: &mut Vec<u8>, write_payload: impl FnOnce(&mut Vec<u
     buffer[begin + ENCODING_AT] = encoding;
 }
 
+/// The length of this payload in a block of its own.
+pub(crate) fn stored_payload_bytes(payload: &[u8]) -> usize {
+    compressed(payload).map_or(payload.len(), |frame| frame.len())
+}
+
 fn compressed(payload: &[u8]) -> Option<Vec<u8>> {
     if payload.len() < COMPRESSED_BYTES_MIN || compression::looks_random(payload) {
         return None;

@@ -9,7 +9,7 @@ const FILE_SUFFIX: &str = ".rows";
 /// The history at one moment. The default is an empty history.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Catalogue {
-    /// Orders the catalogues of one open history. It need not be stored: a start may give 0.
+    /// Rises with each catalogue of one history.
     pub sequence: u64,
     /// The files in revision order, which is not the order of their numbers.
     pub files: Vec<CatalogueEntry>,

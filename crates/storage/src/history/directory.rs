@@ -1,7 +1,6 @@
-//! Creates files, and recycles or removes those that the cleaner has dropped.
+//! Creates files, and removes those that the cleaner has dropped.
 //!
-//! A dropped file becomes a spare when a durable catalogue lacks it and its last reader has ended. Spares are overwritten
-//! rather than removed while there is load, because a disk that discards freed blocks stalls the raft log meanwhile.
+//! A dropped file is removed when a durable catalogue lacks it and its last reader has ended.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -13,13 +12,10 @@ use super::catalogue::{Catalogue, file_name, file_number};
 use super::error::{HistoryFilesError, Result};
 use super::file::RowFile;
 
-/// The most spares. Each is an open file.
-const SPARES_MAX: usize = 64;
-
 pub(super) struct Directory {
     fs: Arc<dyn Fs>,
     path: PathBuf,
-    /// Above the number of every file in the directory, so that no old block of a recycled file matches its checksum.
+    /// Above the number of every file in the directory.
     next_number: u64,
     has_unsynced_names: bool,
     /// The oldest first.
@@ -59,23 +55,25 @@ impl Directory {
         Ok(directory)
     }
 
-    /// A file without rows: the longest spare of at most `spare_bytes_max`, or else a new file.
-    pub fn create(&mut self, spare_bytes_max: u64) -> Result<Arc<RowFile>> {
+    /// An empty file.
+    pub fn create(&mut self) -> Result<Arc<RowFile>> {
         let number = self.next_number;
         let path = self.path.join(file_name(number));
-        let failed = |error| HistoryFilesError::io_or_full("creating", &path, error);
         self.has_unsynced_names = true;
-        let fitting = self.spares().filter(|(_, bytes)| *bytes <= spare_bytes_max);
-        let longest = fitting.max_by_key(|(_, bytes)| *bytes);
-        let handle = if let Some((place, _)) = longest {
-            self.fs.rename(&self.dropped[place].file.path, &path).map_err(failed)?;
-            self.dropped.remove(place);
-            self.fs.open(&path).map_err(|error| HistoryFilesError::io("opening", &path, error))?
-        } else {
-            self.fs.create(&path).map_err(failed)?
-        };
+        let created = self.fs.create_buffered(&path);
+        let handle =
+            created.map_err(|error| HistoryFilesError::io_or_full("creating", &path, error))?;
         self.next_number += 1;
         RowFile::new(number, path, handle).map(Arc::new)
+    }
+
+    /// Above the number of every file so far.
+    pub fn next_number(&self) -> u64 {
+        self.next_number
+    }
+
+    pub fn free_bytes(&self) -> u64 {
+        self.fs.free_bytes(&self.path)
     }
 
     pub fn sync_names(&mut self) -> Result<()> {
@@ -101,26 +99,22 @@ impl Directory {
         self.dropped.iter().any(|dropped| dropped.sequence > self.durable_sequence)
     }
 
-    /// The number of a dropped file that only readers keep on disk.
-    pub fn kept_by_readers(&self) -> Option<u64> {
-        let mut unlisted = self.unlisted().map(|(_, file)| file);
-        unlisted.find(|file| Arc::strong_count(file) > 1).map(|file| file.number)
+    /// The numbers of the dropped files that only readers keep on disk.
+    pub fn files_kept_by_readers(&self) -> impl Iterator<Item = u64> {
+        let unlisted = self.unlisted().map(|(_, file)| file);
+        unlisted.filter(|file| Arc::strong_count(file) > 1).map(|file| file.number)
     }
 
-    /// Removes the oldest spare if the spares exceed `bytes_max` or [`SPARES_MAX`]. Returns whether they did.
-    pub fn remove_excess_spare(&mut self, bytes_max: u64) -> Result<bool> {
-        let spares: Vec<(usize, u64)> = self.spares().collect();
-        let Some(&(oldest, _)) = spares.first() else { return Ok(false) };
-        let bytes: u64 = spares.iter().map(|(_, bytes)| bytes).sum();
-        if bytes <= bytes_max && spares.len() <= SPARES_MAX {
-            return Ok(false);
-        }
-        let dropped = self.dropped.remove(oldest);
-        self.remove(&dropped.file.path)?;
-        Ok(true)
+    /// Removes the oldest dropped file that neither a start nor a reader can need. Returns whether there was one.
+    pub fn remove_unused(&mut self) -> Result<bool> {
+        // No reader can get a reference once the last one is gone.
+        let unused = self.unlisted().find(|(_, file)| Arc::strong_count(file) == 1);
+        let Some(place) = unused.map(|(place, _)| place) else { return Ok(false) };
+        let dropped = self.dropped.remove(place);
+        self.remove(&dropped.file.path).map(|()| true)
     }
 
-    /// The length of all dropped files, including the spares.
+    /// The length of all dropped files.
     pub fn dropped_bytes(&self) -> u64 {
         self.dropped.iter().map(|dropped| dropped.file.disk_bytes()).sum()
     }
@@ -130,12 +124,6 @@ impl Directory {
         let dropped = self.dropped.iter().enumerate();
         let unlisted = dropped.filter(|(_, dropped)| dropped.sequence <= self.durable_sequence);
         unlisted.map(|(place, dropped)| (place, &dropped.file))
-    }
-
-    /// The place in `dropped` and the length of each spare. No reader can get a reference once the last one is gone.
-    fn spares(&self) -> impl Iterator<Item = (usize, u64)> {
-        let unread = self.unlisted().filter(|(_, file)| Arc::strong_count(file) == 1);
-        unread.map(|(place, file)| (place, file.disk_bytes()))
     }
 
     /// Only for a file that no durable catalogue lists, and no reader has.

@@ -49,7 +49,7 @@ pub enum HistoryFilesError {
     },
     /// The cleaner has taken this reader's files away.
     #[error(
-        "a slow read of the history was ended, because disk space is low and it kept compacted rows on disk; repeat the read"
+        "disk space is low, so a slow snapshot that kept compacted history on disk was ended; free disk space, or retry with a faster connection"
     )]
     ReaderEnded,
     /// An earlier call of the writer has returned [`Self::Io`] with this message.

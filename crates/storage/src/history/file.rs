@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use bytes::Bytes;
 use host::files::File;
-use parking_lot::RwLock;
+use parking_lot::{Mutex, RwLock};
 
 use super::block;
 use super::error::{HistoryFilesError, Result};
@@ -21,8 +21,10 @@ pub(super) struct RowFile {
     /// revision of its own list.
     pub index: RwLock<Index>,
     handle: Arc<dyn File>,
-    /// The length on disk. It exceeds that in the catalogue if the file was recycled, or after a crash.
+    /// The length on disk. It exceeds that in the catalogue after a crash.
     disk_bytes: AtomicU64,
+    /// The last block of several rows that was read, with its number. Keys that were written together are often read together.
+    recent: Mutex<Option<(usize, RowBlock)>>,
 }
 
 /// A block that matches its checksum.
@@ -36,7 +38,8 @@ impl RowFile {
     /// The index is empty, whatever the file holds.
     pub fn new(number: u64, path: PathBuf, handle: Arc<dyn File>) -> Result<Self> {
         let bytes = handle.len().map_err(|error| HistoryFilesError::io("opening", &path, error))?;
-        Ok(Self { number, path, index: RwLock::default(), handle, disk_bytes: bytes.into() })
+        let (index, recent) = Default::default();
+        Ok(Self { number, path, index, handle, disk_bytes: bytes.into(), recent })
     }
 
     pub fn disk_bytes(&self) -> u64 {
@@ -77,7 +80,23 @@ impl RowFile {
         self.read_block(range.start, stored_bytes)
     }
 
-    pub fn read_block(&self, offset: u64, stored_bytes: u64) -> Result<CheckedBlock> {
+    /// The rows of a block of the index.
+    pub fn read_rows(&self, block: usize) -> Result<RowBlock> {
+        if let Some((_, rows)) = self.recent.lock().as_ref().filter(|(it, _)| *it == block) {
+            return Ok(rows.clone());
+        }
+        let place = self.index.read().block(block);
+        let rows = self.parse_rows(&self.read_block(place.offset, place.stored_bytes.into())?)?;
+        if self.index.read().headers(block) != &rows.headers[..] {
+            return Err(self.corrupt(place.offset, "a block has other rows than expected"));
+        }
+        if rows.extent.rows > 1 {
+            *self.recent.lock() = Some((block, rows.clone()));
+        }
+        Ok(rows)
+    }
+
+    fn read_block(&self, offset: u64, stored_bytes: u64) -> Result<CheckedBlock> {
         let mut stored = vec![0; stored_bytes as usize];
         self.read(&mut stored, offset)?;
         let payload = block::decode(stored, self.number, offset);

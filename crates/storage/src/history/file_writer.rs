@@ -60,14 +60,13 @@ impl FileWriter {
         self.file.index.read().end().stored_bytes
     }
 
-    /// Whether another append like the last one would take the file beyond `file_bytes`. A longer recycled file is filled.
+    /// Whether another append like the last one would take the file beyond `file_bytes`.
     pub fn is_full(&self, file_bytes: u64) -> bool {
         if self.rows_bytes() == 0 {
             return false;
         }
         let expected_bytes = self.rows_bytes() + self.last_append_bytes + self.footer.bytes();
-        expected_bytes > file_bytes.max(self.file.disk_bytes())
-            || self.footer.bytes() >= FOOTER_BYTES_MAX
+        expected_bytes > file_bytes || self.footer.bytes() >= FOOTER_BYTES_MAX
     }
 
     /// Appends all rows or none. They must follow `after` and the file's rows.

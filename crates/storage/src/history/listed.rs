@@ -88,7 +88,7 @@ impl ListedFile {
 
     fn open(fs: &dyn Fs, directory: &Path, entry: &CatalogueEntry) -> Result<Self> {
         let path = directory.join(entry.file_name());
-        let file = match fs.open(&path) {
+        let file = match fs.open_buffered(&path) {
             Ok(handle) => RowFile::new(entry.number, path, handle)?,
             Err(error) if error.kind() == io::ErrorKind::NotFound => {
                 let reason = "the file is missing";
@@ -156,11 +156,7 @@ impl ListedFile {
 
     fn read(&self, block: usize) -> Result<LiveBlock> {
         let place = self.file.index.read().block(block);
-        let checked = self.file.read_block(place.offset, place.stored_bytes.into())?;
-        let rows = self.file.parse_rows(&checked)?;
-        if self.file.index.read().headers(block) != &rows.headers[..] {
-            return Err(self.file.corrupt(place.offset, "a block has other rows than expected"));
-        }
+        let rows = self.file.read_rows(block)?;
         let dead = self.entry.dead.clone();
         Ok(LiveBlock {
             offset: place.offset,

@@ -1,5 +1,5 @@
-//! The versions of all keys in append-only files, in revision order. No member uses them yet. The crate's DESIGN.md has the
-//! format and the invariants.
+//! The versions of all keys in append-only files, in revision order. The crate's DESIGN.md has the invariants, and
+//! docs/design/formats/database.md the format.
 //!
 //! The layers, lowest first:
 //!
@@ -7,7 +7,7 @@
 //! |---|---|
 //! | `error`, `options`, `catalogue`, `block`, `rows`, `selection` | plain values, encodings, and the cleaner's policy |
 //! | `footer`, `index` | what is known of a file's rows without their values, on disk and in memory |
-//! | `file`, `reserve` | one open file; the cleaner's disk space |
+//! | `file` | one open file |
 //! | `listed`, `file_writer`, `directory` | reading a file, writing one, and creating and removing them |
 //! | `reader`, `rewrite` | reading all files; copying the live rows of some |
 //! | `writer` | [`HistoryFiles`], with the cleaner |
@@ -23,7 +23,6 @@ mod index;
 mod listed;
 mod options;
 mod reader;
-mod reserve;
 mod rewrite;
 mod rows;
 mod selection;
@@ -31,6 +30,7 @@ mod selection;
 mod tests;
 mod writer;
 
+pub(crate) use block::stored_payload_bytes;
 pub use catalogue::{Catalogue, CatalogueEntry, DeadRows};
 pub use error::HistoryFilesError;
 pub use footer::RowSummary;

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 /// A new file takes this fraction of all files' size, within the limits of [`HistoryOptions`].
-const FILE_DIVISOR: u64 = 32;
+const FILE_DIVISOR: u64 = 16;
 
 /// Options for opening the history files. The sizes may differ from those with which the files were written.
 #[derive(Clone, Debug)]
@@ -21,14 +21,14 @@ pub struct HistoryOptions {
 }
 
 impl HistoryOptions {
-    /// Defaults for `directory`: blocks of 16 KiB, in files of 1 to 64 MiB that are synced every 256 KiB.
+    /// Defaults for `directory`: blocks of 8 KiB, in files of 1 to 64 MiB that are synced after every MiB.
     pub fn new(directory: impl Into<PathBuf>) -> Self {
         Self {
             directory: directory.into(),
-            block_bytes: 16 << 10,
-            file_bytes_min: 1 << 20,
+            block_bytes: host::limit("history block bytes", 8 << 10, 64..=1024),
+            file_bytes_min: host::limit("history file bytes", 1 << 20, 2048..=65_536),
             file_bytes_max: 64 << 20,
-            sync_bytes: 256 << 10,
+            sync_bytes: 1 << 20,
         }
     }
 

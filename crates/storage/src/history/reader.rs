@@ -20,15 +20,23 @@ use super::rows::HistoryRow;
 pub struct SharedHistory(Arc<Mutex<FileLists>>);
 
 /// The history as it was at one moment. It keeps the files of that moment on disk, so drop it soon.
-pub struct HistoryReader {
-    shared: SharedHistory,
-    id: u64,
+pub struct HistoryReader(ReaderFiles);
+
+enum ReaderFiles {
+    /// The list is in [`FileLists::readers`], so that the cleaner can take it away.
+    Lent {
+        shared: SharedHistory,
+        id: u64,
+    },
+    Owned(Arc<[ListedFile]>),
 }
 
-/// The lock is held only to clone or replace a list. A reader does not own its list, so that the cleaner can take it away.
+/// The lock is held only to clone or replace a list.
 struct FileLists {
     newest: Arc<[ListedFile]>,
-    /// The list of each reader that has not ended, the oldest reader first.
+    /// By sequence number: the list of the last committed catalogue, and that of the one that is being committed.
+    catalogued: BTreeMap<u64, Arc<[ListedFile]>>,
+    /// The list of each reader that the cleaner may end, the oldest reader first.
     readers: BTreeMap<u64, Arc<[ListedFile]>>,
     next_id: u64,
 }
@@ -47,11 +55,13 @@ impl SharedHistory {
         directory: &Path,
         catalogue: &Catalogue,
     ) -> Result<Self> {
-        Ok(Self::new(&listed::open_all(fs, directory, catalogue)?))
+        Ok(Self::new(&listed::open_all(fs, directory, catalogue)?, catalogue.sequence))
     }
 
-    pub(super) fn new(files: &[ListedFile]) -> Self {
-        let lists = FileLists { newest: files.into(), readers: BTreeMap::new(), next_id: 0 };
+    pub(super) fn new(files: &[ListedFile], sequence: u64) -> Self {
+        let newest: Arc<[ListedFile]> = files.into();
+        let catalogued = BTreeMap::from([(sequence, newest.clone())]);
+        let lists = FileLists { newest, catalogued, readers: BTreeMap::new(), next_id: 0 };
         Self(Arc::new(Mutex::new(lists)))
     }
 
@@ -64,13 +74,36 @@ impl SharedHistory {
         load(&files, revision)
     }
 
-    /// A reader that sees no later append or mark. Does no I/O.
+    /// A reader that sees no later append or mark. The cleaner cannot end it, so use it only briefly. Does no I/O.
     pub fn reader(&self) -> HistoryReader {
+        HistoryReader(ReaderFiles::Owned(self.0.lock().newest.clone()))
+    }
+
+    /// A reader of exactly the rows of one catalogue, which the cleaner ends if disk space is low. `None` if a later catalogue
+    /// has been committed. Does no I/O.
+    pub fn reader_of(&self, sequence: u64) -> Option<HistoryReader> {
         let mut lists = self.0.lock();
-        let (id, files) = (lists.next_id, lists.newest.clone());
+        let (id, files) = (lists.next_id, lists.catalogued.get(&sequence)?.clone());
         lists.next_id += 1;
         lists.readers.insert(id, files);
-        HistoryReader { shared: self.clone(), id }
+        Some(HistoryReader(ReaderFiles::Lent { shared: self.clone(), id }))
+    }
+
+    /// Keeps the list of a new catalogue, in place of one whose commit has failed.
+    pub(super) fn stage(&self, sequence: u64, files: &[ListedFile]) {
+        let files: Arc<[ListedFile]> = files.into();
+        let mut lists = self.0.lock();
+        if lists.catalogued.len() > 1 {
+            lists.catalogued.pop_last();
+        }
+        lists.catalogued.insert(sequence, files);
+    }
+
+    pub(super) fn forget_before(&self, sequence: u64) {
+        let catalogued = &mut self.0.lock().catalogued;
+        while catalogued.len() > 1 && catalogued.keys().nth(1) <= Some(&sequence) {
+            catalogued.pop_first();
+        }
     }
 
     pub(super) fn publish(&self, files: &[ListedFile]) {
@@ -88,6 +121,22 @@ impl SharedHistory {
 }
 
 impl HistoryReader {
+    /// Makes this a reader that the cleaner cannot end.
+    ///
+    /// # Errors
+    /// If the cleaner has already ended it.
+    pub fn into_lasting(self) -> Result<Self> {
+        Ok(Self(ReaderFiles::Owned(self.files()?)))
+    }
+
+    /// The revision of the last row, marked or not.
+    ///
+    /// # Errors
+    /// If the cleaner has ended this reader.
+    pub fn last_revision(&self) -> Result<Option<Revision>> {
+        Ok(self.files()?.last().map(|listed| listed.entry.last))
+    }
+
     /// The record of one row; `None` if there was no such row, or it was marked. Blocks.
     ///
     /// # Errors
@@ -155,15 +204,22 @@ impl HistoryReader {
     }
 
     fn files(&self) -> Result<Arc<[ListedFile]>> {
-        self.shared.0.lock().readers.get(&self.id).cloned().ok_or(HistoryFilesError::ReaderEnded)
+        match &self.0 {
+            ReaderFiles::Owned(files) => Ok(files.clone()),
+            ReaderFiles::Lent { shared, id } => {
+                shared.0.lock().readers.get(id).cloned().ok_or(HistoryFilesError::ReaderEnded)
+            }
+        }
     }
 }
 
 impl Drop for HistoryReader {
     fn drop(&mut self) {
-        let files = self.shared.0.lock().readers.remove(&self.id);
-        // After the writer is gone this can close files, which must not happen under the lock.
-        drop(files);
+        if let ReaderFiles::Lent { shared, id } = &self.0 {
+            let files = shared.0.lock().readers.remove(id);
+            // After the writer is gone this can close files, which must not happen under the lock.
+            drop(files);
+        }
     }
 }
 

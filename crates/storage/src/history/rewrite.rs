@@ -12,9 +12,6 @@ use super::file_writer::FileWriter;
 use super::listed::{self, ListedFile, LiveBlock};
 use super::options::HistoryOptions;
 
-/// A step reads this many times the bytes of one fsync, and the rest of a block.
-const STEP_SYNCS: u64 = 4;
-
 pub(super) struct Rewrite {
     /// The places of the sources in the writer's list. They stay valid, because appends change only the list's end.
     pub places: Range<usize>,
@@ -39,24 +36,20 @@ impl Rewrite {
         Self { places, sources, next: Revision::default(), output: None }
     }
 
-    /// A step that has found the disk full can be repeated. `files` is the writer's current list.
+    /// Copies the rows of one fsync, or completes the copy. `files` is the writer's current list.
     pub fn step(
         &mut self,
         files: &[ListedFile],
         directory: &mut Directory,
         options: &HistoryOptions,
     ) -> Result<RewriteProgress> {
-        let blocks = self.read_blocks(STEP_SYNCS * options.sync_bytes as u64)?;
+        let blocks = self.read_blocks(options.sync_bytes as u64)?;
         let Some(last) = blocks.last() else {
             return self.finish(files).map(RewriteProgress::Finished);
         };
         let output = match &mut self.output {
             Some(output) => output,
-            none => {
-                let live_bytes =
-                    self.sources.iter().map(|source| source.usage().live_bytes()).sum();
-                none.insert(FileWriter::new(directory.create(live_bytes)?, options))
-            }
+            none => none.insert(FileWriter::new(directory.create()?, options)),
         };
         output.append(blocks.iter().flat_map(LiveBlock::rows), Revision::default())?;
         self.next = last.next_revision();

@@ -34,6 +34,7 @@ pub(super) struct BlockExtent {
 }
 
 /// A payload whose headers are valid and match the length of its records.
+#[derive(Clone)]
 pub(super) struct RowBlock {
     pub headers: Bytes,
     pub extent: BlockExtent,

@@ -52,7 +52,12 @@ pub(super) fn choose(files: &[FileUsage], policy: Policy) -> Option<Range<usize>
     Some(run)
 }
 
-fn with_small_neighbours(files: &[FileUsage], place: usize, policy: Policy) -> Range<usize> {
+/// The places of one file and its small neighbours.
+pub(super) fn with_small_neighbours(
+    files: &[FileUsage],
+    place: usize,
+    policy: Policy,
+) -> Range<usize> {
     let mut live_bytes = files[place].live_bytes();
     let mut take = |file: FileUsage| {
         let is_small = file.bytes <= policy.file_bytes / SMALL_DIVISOR;

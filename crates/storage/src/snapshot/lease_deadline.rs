@@ -16,9 +16,6 @@ pub(super) fn put(
     chunk: &mut Vec<u8>,
     end: usize,
 ) -> rusqlite::Result<(Option<i64>, u64)> {
-    if !lease_checkpoints::has_table(connection)? {
-        return Ok((None, 0));
-    }
     // Without a clock the rows are only counted for the digest.
     let has_clock = lease_checkpoints::stored_clock(connection)?.is_some();
     let mut statement = connection.prepare_cached(

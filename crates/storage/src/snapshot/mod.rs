@@ -11,32 +11,26 @@ mod writer;
 pub use reader::SnapshotReader;
 pub use writer::SnapshotWriter;
 
-use crate::backend::{Backend, BackendError, RowHold, files};
+use crate::backend::incoming::IncomingDatabase;
+use crate::backend::read::load::Versions;
+use crate::backend::{Backend, BackendError};
 
 impl Backend {
     /// Freezes the state as of the last commit, for reading. Writes and further snapshots go on
-    /// meanwhile, but the write-ahead file grows until the reader is dropped. Blocks for moments.
+    /// meanwhile, but the history files of this moment stay on disk until the reader is dropped. Blocks for moments.
     ///
     /// # Errors
     /// If another connection to the database cannot be opened.
     pub fn snapshot(&self) -> Result<SnapshotReader, BackendError> {
-        self.snapshot_holding(None)
-    }
-
-    /// As [`Self::snapshot`]. With `hold`, the write-ahead file does not grow while the versions are read.
-    ///
-    /// # Errors
-    /// As [`Self::snapshot`].
-    pub fn snapshot_holding(&self, hold: Option<RowHold>) -> Result<SnapshotReader, BackendError> {
         let generation = self.generation();
-        let reader = SnapshotReader::open(&generation, hold, self.corruption_report(&generation));
+        let reader = SnapshotReader::open(&generation, self.corruption_report(&generation));
         if self.generation().number == generation.number {
             return reader;
         }
         // A snapshot installation has removed the files, possibly while they were being opened.
         drop(reader);
         let generation = self.generation();
-        SnapshotReader::open(&generation, None, self.corruption_report(&generation))
+        SnapshotReader::open(&generation, self.corruption_report(&generation))
     }
 
     /// Starts receiving a snapshot into a new database next to the active one, and into a new store with `options`.
@@ -44,9 +38,8 @@ impl Backend {
     /// # Errors
     /// When the file cannot be made.
     pub fn receive(&self, options: store::Options) -> Result<SnapshotWriter, BackendError> {
-        let number = self.next_number();
-        let path = files::incoming_path(self.directory(), number);
-        SnapshotWriter::create(path, options)
+        let database = IncomingDatabase::create(self.directory(), self.next_number())?;
+        Ok(SnapshotWriter::new(database, options))
     }
 
     /// Makes a finished snapshot the active database and returns its store. All later reads see its content, and
@@ -56,9 +49,9 @@ impl Backend {
     /// When the snapshot was not finished; any other error is fatal.
     pub fn install(&self, snapshot: SnapshotWriter) -> Result<store::Store, BackendError> {
         assert!(snapshot.is_indexed(), "the snapshot's index is incomplete");
-        let (received, versions) = snapshot.into_received()?;
+        let (received, loader) = snapshot.into_received()?;
         self.activate(received)?;
-        self.load_around(versions)
+        self.complete(loader, Versions::Loaded)
     }
 
     /// As [`Self::install`], but the caller must then [`Self::load`] the store.

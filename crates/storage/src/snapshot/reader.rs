@@ -1,5 +1,6 @@
 //! Producing a snapshot: chunks out of one frozen view, made only when asked for.
 
+use std::ops::ControlFlow;
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -15,24 +16,24 @@ use super::format::{
     start_chunk,
 };
 use super::{lease_deadline, v2_node};
-use crate::backend::read::generation::Generation;
-use crate::backend::schema::digest::{self, Digests};
+use crate::backend::BackendError;
+use crate::backend::read::generation::{CommittedView, Generation};
+use crate::backend::schema::digest::Digests;
 use crate::backend::schema::table::Table;
-use crate::backend::schema::{self, auth, lease_checkpoints, v2};
-use crate::backend::state::holds::FrozenVersions;
+use crate::backend::schema::{self, auth, lease_checkpoints};
 use crate::backend::state::shared::CorruptionReport;
-use crate::backend::{BackendError, RowHold};
+use crate::history::HistoryReader;
 use crate::position::LogPosition;
 
-/// A frozen view of the state as a stream of chunks. While it exists, either compacted rows stay in the database or
-/// the write-ahead file grows: drop it soon.
+/// A frozen view of the state as a stream of chunks. It keeps the history files of its moment on disk, and fails with
+/// [`BackendError::ReaderEnded`] if disk space gets too low for that.
 pub struct SnapshotReader {
     connection: Connection,
     path: PathBuf,
     report: CorruptionReport,
     header: Header,
     expected: Digests,
-    versions: FrozenVersions,
+    rows: HistoryReader,
     cursor: Cursor,
     next_number: u64,
     /// Repeated for every later call: the cursor may be in the middle of a chunk.
@@ -61,22 +62,20 @@ enum Stage {
     V2Nodes { after: Arc<str> },
     V2Events { from: i64 },
     // Last, because only this stage can go on without the read transaction.
-    Rows { after: Revision },
+    Rows { from: Revision },
     Trailer,
     Done,
 }
 
-const ROWS: Stage = Stage::Rows { after: FrozenVersions::START };
-
 impl SnapshotReader {
     pub(crate) fn open(
         generation: &Generation,
-        hold: Option<RowHold>,
         report: CorruptionReport,
     ) -> Result<Self, BackendError> {
         let path = generation.path.clone();
-        let connection = schema::open_reader(&path).map_err(|error| report.pass(error))?;
-        let (header, expected, versions) = freeze(&connection, generation, hold)
+        let CommittedView { connection, digests: expected, rows } =
+            generation.view().map_err(|error| report.pass(error))?;
+        let header = read_header(&connection)
             .map_err(|error| report.pass(BackendError::sqlite_read("reading", &path, &error)))?;
         let cursor =
             Cursor { stage: Stage::Small, records: 0, checksum: 0, found: Digests::default() };
@@ -86,7 +85,7 @@ impl SnapshotReader {
             report,
             header,
             expected,
-            versions,
+            rows,
             cursor,
             next_number: 0,
             failure: None,
@@ -118,7 +117,6 @@ impl SnapshotReader {
             && !matches!(self.cursor.stage, Stage::Done)
         {
             if let Err(error) = self.fill(&mut chunk, bytes_max) {
-                let error = BackendError::sqlite_read("reading", &self.path, &error);
                 return Err(self.failure.insert(self.report.pass(error)).clone());
             }
         }
@@ -127,11 +125,46 @@ impl SnapshotReader {
         Ok(Some(chunk.into()))
     }
 
-    fn fill(&mut self, chunk: &mut Vec<u8>, bytes_max: usize) -> rusqlite::Result<()> {
-        let begin = chunk.len();
-        let end = CHUNK_HEADER_BYTES + bytes_max;
+    fn fill(&mut self, chunk: &mut Vec<u8>, bytes_max: usize) -> Result<(), BackendError> {
+        let (begin, end) = (chunk.len(), CHUNK_HEADER_BYTES + bytes_max);
+        let (stage, records) = match self.cursor.stage {
+            Stage::Rows { from } => self.put_rows(from, chunk, end)?,
+            _ => self
+                .put_table(chunk, end)
+                .map_err(|error| BackendError::sqlite_read("reading", &self.path, &error))?,
+        };
+        self.cursor.checksum = crc32c::crc32c_append(self.cursor.checksum, &chunk[begin..]);
+        self.cursor.records += records;
+        self.cursor.stage = stage;
+        Ok(())
+    }
+
+    /// Adds rows until the chunk reaches `end`. Returns the next stage and the number of records.
+    fn put_rows(
+        &self,
+        from: Revision,
+        chunk: &mut Vec<u8>,
+        end: usize,
+    ) -> Result<(Stage, u64), BackendError> {
+        let (mut next, mut records) = (Stage::Trailer, 0);
+        self.rows.scan(from, i64::MAX, &mut |(revision, kind, record)| {
+            let (main, sub) = (revision.main.to_le_bytes(), revision.sub.to_le_bytes());
+            let kind = schema::kind_number(kind) as u8;
+            put_record(chunk, RECORD_ROW, &[&main, &sub, &[kind], record]);
+            records += 1;
+            if chunk.len() < end {
+                return ControlFlow::Continue(());
+            }
+            next = Stage::Rows { from: Revision::new(revision.main, revision.sub + 1) };
+            ControlFlow::Break(())
+        })?;
+        Ok((next, records))
+    }
+
+    /// As [`Self::put_rows`], for every other stage.
+    fn put_table(&mut self, chunk: &mut Vec<u8>, end: usize) -> rusqlite::Result<(Stage, u64)> {
         let (connection, found) = (&self.connection, &mut self.cursor.found);
-        let (stage, records) = match self.cursor.stage.clone() {
+        let outcome = match self.cursor.stage.clone() {
             Stage::Small => self.put_small(chunk)?,
             Stage::Users { from } => {
                 let (next, records) = USERS.put(connection, from, found, chunk, end)?;
@@ -142,9 +175,7 @@ impl SnapshotReader {
             }
             Stage::Roles { from } => {
                 let (next, records) = ROLES.put(connection, from, found, chunk, end)?;
-                let (from, has_limits) = (i64::MIN, schema::limits::is_there(connection)?);
-                let following =
-                    if has_limits { Stage::Limits { from } } else { Stage::Leases { from } };
+                let following = Stage::Limits { from: i64::MIN };
                 (next.map_or(following, |from| Stage::Roles { from }), records)
             }
             Stage::Limits { from } => {
@@ -161,8 +192,7 @@ impl SnapshotReader {
             }
             Stage::LeaseDeadlines { from } => {
                 let (next, records) = lease_deadline::put(connection, from, found, chunk, end)?;
-                let has_v2 = v2::is_there(connection)?;
-                let following = if has_v2 { Stage::V2Nodes { after: "".into() } } else { ROWS };
+                let following = Stage::V2Nodes { after: "".into() };
                 (next.map_or(following, |from| Stage::LeaseDeadlines { from }), records)
             }
             Stage::V2Nodes { after } => {
@@ -172,34 +202,22 @@ impl SnapshotReader {
             }
             Stage::V2Events { from } => {
                 let (next, records) = V2_EVENTS.put(connection, from, found, chunk, end)?;
-                (next.map_or(ROWS, |from| Stage::V2Events { from }), records)
-            }
-            Stage::Rows { after } => {
-                self.versions.end_transaction(connection)?;
-                let (digest, mut records) = (found.of_mut(digest::VERSIONS), 0);
-                let last = self.versions.step(connection, after, |(revision, kind, record)| {
-                    digest.add_version(revision);
-                    let (main, sub) = (revision.main.to_le_bytes(), revision.sub.to_le_bytes());
-                    put_record(chunk, RECORD_ROW, &[&main, &sub, &[kind as u8], record]);
-                    records += 1;
-                    Ok(chunk.len() < end)
-                })?;
-                self.versions.release(last.unwrap_or(FrozenVersions::END));
-                (last.map_or(Stage::Trailer, |after| Stage::Rows { after }), records)
+                if next.is_none() {
+                    // A receiver installs nothing without the trailer, which follows only if all tables are complete.
+                    self.expected.check_all(found)?;
+                    connection.execute_batch("COMMIT")?;
+                }
+                let rows = Stage::Rows { from: Revision::default() };
+                (next.map_or(rows, |from| Stage::V2Events { from }), records)
             }
             Stage::Trailer => {
-                // A receiver installs nothing without the trailer.
-                self.expected.check_all(found)?;
                 let total = self.cursor.checksum.to_le_bytes();
                 put_record(chunk, RECORD_TRAILER, &[&self.cursor.records.to_le_bytes(), &total]);
                 (Stage::Done, 0)
             }
-            Stage::Done => (Stage::Done, 0),
+            stage @ (Stage::Rows { .. } | Stage::Done) => (stage, 0),
         };
-        self.cursor.checksum = crc32c::crc32c_append(self.cursor.checksum, &chunk[begin..]);
-        self.cursor.records += records;
-        self.cursor.stage = stage;
-        self.expected.check_partial(&self.cursor.found)
+        self.expected.check_partial(&self.cursor.found).map(|()| outcome)
     }
 
     /// Adds the small records that come first: header, meta, auth, alarms and members.
@@ -241,19 +259,10 @@ impl SnapshotReader {
     }
 }
 
-/// Begins the read transaction. Its first read fixes the view.
-fn freeze(
-    connection: &Connection,
-    generation: &Generation,
-    hold: Option<RowHold>,
-) -> rusqlite::Result<(Header, Digests, FrozenVersions)> {
-    let hold = hold.filter(RowHold::is_effective);
-    connection.execute_batch("BEGIN")?;
-    let expected = generation.baseline.expected(connection)?;
+fn read_header(connection: &Connection) -> rusqlite::Result<Header> {
     let position = schema::position(connection)?;
     let membership: Option<Vec<u8>> = schema::meta(connection, schema::META_MEMBERSHIP)?;
-    let header = Header { position, membership: membership.map(Bytes::from) };
-    Ok((header, expected, FrozenVersions::new(connection, hold)?))
+    Ok(Header { position, membership: membership.map(Bytes::from) })
 }
 
 /// A table that is sent in order of rowid, one record for each row.

@@ -5,7 +5,7 @@ use store::{Change, LeaseId, Record, RecordView, Store};
 use tempfile::TempDir;
 
 use super::{SnapshotReader, format};
-use crate::backend::tests::{batch, flush, row, scan};
+use crate::backend::tests::{batch, flush, image, row, scan};
 use crate::{Backend, BackendError, BackendOptions, LogPosition};
 
 const CHUNK_BYTES: usize = 4 << 10;
@@ -196,9 +196,8 @@ fn an_incomplete_snapshot_is_not_installed_and_leaves_nothing_behind() {
     assert!(matches!(writer.finish(), Err(BackendError::Snapshot(_))));
     assert!(matches!(target.install(writer), Err(BackendError::Snapshot(_))));
     let left = std::fs::read_dir(there.path()).unwrap();
-    let incoming = left.filter(|entry| {
-        entry.as_ref().unwrap().file_name().to_string_lossy().starts_with("incoming")
-    });
+    let incoming = left
+        .filter(|entry| entry.as_ref().unwrap().file_name().to_string_lossy().contains("incoming"));
     assert_eq!(incoming.count(), 0);
 }
 
@@ -225,31 +224,26 @@ fn installation_interrupted_at_any_step_leaves_the_old_or_the_new_database() {
     target.enqueue(batch(3, vec![row(1, 1)]));
     flush(&target);
     let mut writer = target.receive(store::Options::default()).unwrap();
-    let incoming = there.path().join("incoming-00000001.db");
     let old = |path: &TempDir| assert_eq!(scan(&open(path), 1, i64::MAX).len(), 1);
     for chunk in &all {
         writer.write(chunk).unwrap();
     }
-    old(&copied(&there, None));
+    old(&image(&there));
     writer.finish().unwrap();
-    old(&copied(&there, None));
-    // Renamed, and the old one not removed yet.
-    let renamed = copied(&there, Some((&incoming, "state-00000002.db")));
+    old(&image(&there));
+    let half_renamed = image(&there);
+    let rename = |place: &TempDir, from, to| {
+        std::fs::rename(place.path().join(from), place.path().join(to)).unwrap();
+    };
+    rename(&half_renamed, "history-incoming-00000001", "history-00000002");
+    let renamed = image(&half_renamed);
+    old(&half_renamed);
+    assert!(!half_renamed.path().join("history-00000002").exists());
+    rename(&renamed, "incoming-00000001.db", "state-00000002.db");
     assert_eq!(scan(&open(&renamed), 1, i64::MAX).len(), 300);
-    assert!(!renamed.path().join("state-00000001.db").exists());
-}
-
-fn copied(from: &TempDir, rename: Option<(&std::path::Path, &str)>) -> TempDir {
-    let to = directory();
-    for entry in std::fs::read_dir(from.path()).unwrap() {
-        let entry = entry.unwrap();
-        let name = match rename {
-            Some((path, name)) if entry.path() == path => name.into(),
-            _ => entry.file_name(),
-        };
-        if !name.to_string_lossy().ends_with("-shm") {
-            std::fs::copy(entry.path(), to.path().join(name)).unwrap();
-        }
-    }
-    to
+    assert!(
+        ["state-00000001.db", "history-00000001"]
+            .iter()
+            .all(|it| !renamed.path().join(it).exists())
+    );
 }

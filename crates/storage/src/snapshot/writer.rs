@@ -1,11 +1,9 @@
-//! Receiving a snapshot: chunks into a new database file. Versions are indexed as they arrive, so that the
+//! Receiving a snapshot: chunks into a new database. Versions are indexed as they arrive, so that the
 //! installation need not read them back, unless that index outgrows its memory.
-
-use std::path::PathBuf;
 
 use bytes::{Buf, Bytes};
 use store::v2::Event;
-use store::{Options, Revision};
+use store::{Loader, Options, Revision, Store};
 
 use super::format::{
     Header, RECORD_ALARM, RECORD_AUTH, RECORD_DOWNGRADE, RECORD_HEADER, RECORD_LEASE, RECORD_LIMIT,
@@ -13,23 +11,23 @@ use super::format::{
     RECORD_V2_EVENT, RECORD_V2_NODE, damaged, decode_compacted, open_chunk, take_record,
 };
 use super::v2_node;
-use crate::backend::read::indexed::IndexedVersions;
-use crate::backend::schema::tables::{Tables, commit_merged};
-use crate::backend::schema::{self, auth, lease_checkpoints, row_kind, rows, v2};
-use crate::backend::state::pending::Received;
+use crate::backend::BackendError;
+use crate::backend::incoming::{IncomingDatabase, IncomingFiles};
+use crate::backend::schema::tables::Tables;
+use crate::backend::schema::{self, auth, lease_checkpoints, row_kind, v2};
 use crate::backend::transaction::{insert_alarm, insert_lease, insert_member};
-use crate::backend::write_behind::WriteBehind;
-use crate::backend::{BackendError, BulkRow};
+use crate::history::HistoryRow;
 use crate::position::LogPosition;
 
 /// A database that is being received. Dropped before it is installed, it leaves nothing behind.
 pub struct SnapshotWriter {
-    path: PathBuf,
     /// `None` once the snapshot is finished.
-    connection: Option<Tables>,
-    writing_back: WriteBehind,
-    /// `None` once the file belongs to the installation.
-    indexed: Option<IndexedVersions>,
+    database: Option<IncomingDatabase>,
+    /// `None` until then.
+    finished: Option<IncomingFiles>,
+    loader: Loader,
+    /// The revision of the last row.
+    last: Revision,
     /// The memory for the index; `None` once it has outgrown that, and only checks each chunk's records.
     index_bytes_max: Option<u64>,
     header: Option<Header>,
@@ -40,22 +38,19 @@ pub struct SnapshotWriter {
 }
 
 impl SnapshotWriter {
-    pub(crate) fn create(path: PathBuf, options: Options) -> Result<Self, BackendError> {
-        let connection = schema::create(&path)
-            .and_then(|connection| connection.begin().map(|()| connection))
-            .map_err(|error| BackendError::sqlite("making", &path, &error))?;
-        Ok(Self {
-            path,
-            connection: Some(connection),
-            writing_back: WriteBehind::default(),
-            indexed: Some(IndexedVersions::new(options)),
+    pub(crate) fn new(database: IncomingDatabase, options: Options) -> Self {
+        Self {
+            database: Some(database),
+            finished: None,
+            loader: Store::loader(options),
+            last: Revision::default(),
             index_bytes_max: Some(u64::MAX),
             header: None,
             next_number: 0,
             records: 0,
             checksum: 0,
             trailer_seen: false,
-        })
+        }
     }
 
     /// Gives the index up if it grows beyond `bytes`. Call before the first chunk.
@@ -104,35 +99,24 @@ impl SnapshotWriter {
             self.checksum = crc32c::crc32c_append(self.checksum, all);
         }
         self.next_number += 1;
-        let index_bytes = self.indexed().index_bytes();
+        let index_bytes = self.loader.index_bytes();
         self.index_bytes_max.take_if(|bytes_max| index_bytes > *bytes_max);
         if !self.is_indexed() {
-            self.indexed().clear_index();
+            self.loader = Store::loader(Options::default());
         }
-        // One transaction for each chunk bounds the memory that it takes.
-        self.run(|tables| {
-            rows::insert_all(tables, &versions)?;
-            commit_merged(tables).and_then(|()| tables.begin())
-        })?;
-        let wrote = self.writing_back.wrote(&self.path, chunk.len());
-        wrote.map_err(|error| BackendError::syncing(&self.path, &error))
+        self.database.as_mut().ok_or_else(already_finished)?.append(versions)
     }
 
     fn run<R>(&self, run: impl FnOnce(&Tables) -> rusqlite::Result<R>) -> Result<R, BackendError> {
-        let connection = self.connection.as_ref().ok_or_else(|| damaged("already finished"))?;
-        run(connection).map_err(|error| BackendError::sqlite("writing", &self.path, &error))
+        self.database.as_ref().ok_or_else(already_finished)?.write(run)
     }
 
-    fn indexed(&mut self) -> &mut IndexedVersions {
-        self.indexed.as_mut().expect("only `into_received` takes the versions")
-    }
-
-    /// Stores a record. A version is only added to `versions`, because inserting many at once is faster.
+    /// Stores a record. A version is only added to `versions`, because the rows of one append share blocks.
     fn take<'a>(
         &mut self,
         kind: u8,
         mut payload: &'a [u8],
-        versions: &mut Vec<BulkRow<&'a [u8]>>,
+        versions: &mut Vec<HistoryRow<'a>>,
     ) -> Result<(), BackendError> {
         if self.trailer_seen || (self.header.is_none()) != (kind == RECORD_HEADER) {
             return Err(damaged("records are out of order"));
@@ -175,9 +159,13 @@ impl SnapshotWriter {
                 }
                 let kind = row_kind(payload.get_u8().into());
                 let kind = kind.map_err(|_| damaged("a row has an unknown kind"))?;
-                let added = self.indexed().add(revision, kind, &payload.into());
-                added.map_err(|_| damaged(format!("row {revision} is invalid or out of order")))?;
-                versions.push(BulkRow { revision, kind, record: payload });
+                if revision <= self.last
+                    || self.loader.row(revision, kind, &payload.into()).is_err()
+                {
+                    return Err(damaged(format!("row {revision} is invalid or out of order")));
+                }
+                self.last = revision;
+                versions.push((revision, kind, payload));
                 Ok(())
             }
             RECORD_AUTH => self.take_auth(payload),
@@ -226,9 +214,8 @@ impl SnapshotWriter {
         Ok(())
     }
 
-    fn take_meta(&mut self, mut payload: &[u8]) -> Result<(), BackendError> {
+    fn take_meta(&self, mut payload: &[u8]) -> Result<(), BackendError> {
         let (compacted, current) = (decode_compacted(payload.get_i64_le()), payload.get_i64_le());
-        self.indexed().compacted = compacted.unwrap_or(0);
         let version = std::str::from_utf8(payload)
             .map_err(|_| damaged("the cluster version is not valid UTF-8"))?;
         self.run(|connection| {
@@ -280,7 +267,7 @@ impl SnapshotWriter {
         Ok(())
     }
 
-    /// Checks that the stream is complete, closes the file and syncs it.
+    /// Checks that the stream is complete, closes the files and syncs them.
     ///
     /// # Errors
     /// When the trailer has not come.
@@ -288,30 +275,15 @@ impl SnapshotWriter {
         if !self.trailer_seen {
             return Err(damaged("the stream is not complete"));
         }
-        self.run(Tables::commit)?;
-        let connection = self.connection.take().expect("the connection was used above");
-        connection.close().map_err(|error| BackendError::sqlite("closing", &self.path, &error))?;
-        self.writing_back
-            .wait()
-            .and_then(|()| std::fs::File::open(&self.path))
-            .and_then(|file| file.sync_all())
-            .map_err(|error| BackendError::syncing(&self.path, &error))
+        self.finished = Some(self.database.take().ok_or_else(already_finished)?.finish()?);
+        Ok(())
     }
 
-    pub(crate) fn into_received(mut self) -> Result<(Received, IndexedVersions), BackendError> {
-        let indexed = self.indexed.take_if(|_| self.connection.is_none());
-        let indexed = indexed.ok_or_else(|| damaged("the transfer is incomplete"))?;
-        let Header { position, membership } = self.header.take().unwrap_or_default();
-        Ok((Received { path: self.path.clone(), position, membership }, indexed))
+    pub(crate) fn into_received(self) -> Result<(IncomingFiles, Loader), BackendError> {
+        Ok((self.finished.ok_or_else(|| damaged("the transfer is incomplete"))?, self.loader))
     }
 }
 
-impl Drop for SnapshotWriter {
-    fn drop(&mut self) {
-        if self.indexed.is_some() {
-            self.connection = None;
-            // If this removal fails, the file is removed the next time the database is opened.
-            let _ = std::fs::remove_file(&self.path);
-        }
-    }
+fn already_finished() -> BackendError {
+    damaged("already finished")
 }

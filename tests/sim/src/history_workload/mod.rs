@@ -131,8 +131,11 @@ impl Workload {
         self.check_slow_reader(&slow)
     }
 
+    /// A reader of the last commit.
     fn slow_reader(&self, history: &HistoryFiles) -> (HistoryReader, HistoryModel) {
-        (history.shared().reader(), self.model.clone())
+        let (catalogue, model) = self.commits.last().expect("a start has one");
+        let reader = history.shared().reader_of(catalogue.sequence);
+        (reader.expect("the last commit is readable"), model.clone())
     }
 
     fn check_slow_reader(&self, (reader, model): &(HistoryReader, HistoryModel)) -> Result<()> {
@@ -190,6 +193,7 @@ impl Workload {
             let is_durable = self.hardware.disk.open_synced(&path).is_some();
             ensure!(is_durable, "the name of {} is listed before it is synced", path.display());
         }
+        history.confirm_committed(&catalogue);
         if rand::random_bool(0.5) {
             history.confirm_durable(&catalogue);
             self.commits.clear();
@@ -199,13 +203,15 @@ impl Workload {
     }
 
     fn clean(&mut self, history: &mut HistoryFiles) -> Result<()> {
-        let mode = if rand::random_bool(0.02) {
-            CleanerMode::LowSpace
-        } else {
-            pick(&[CleanerMode::Busy, CleanerMode::Idle])
-        };
-        self.was_low_on_space |=
-            mode == CleanerMode::LowSpace || self.hardware.disk.is_hung_or_full();
+        let mode =
+            if rand::random_bool(0.02) { CleanerMode::LowSpace } else { CleanerMode::Normal };
+        self.was_low_on_space |= mode == CleanerMode::LowSpace;
+        if rand::random_bool(0.02) {
+            history.defragment();
+        }
+        if self.was_low_on_space && rand::random_bool(0.05) {
+            history.release_space()?;
+        }
         for _ in 0..rand::random_range(1..=CLEANER_STEPS_MAX) {
             history.clean(mode)?;
         }

@@ -4,7 +4,6 @@
 //! the database has not synced. Directory changes and the small files, which are replaced and synced in one call, are always durable.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::os::fd::RawFd;
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::{Path, PathBuf};
@@ -200,16 +199,12 @@ impl Disk {
         had_size
     }
 
-    /// Fails if SQLite's write up to the offset `end` needs more than the free space.
-    pub fn check_fits(&self, file: RawFd, end: u64) -> io::Result<()> {
+    /// Fails if the free space does not let SQLite extend `file` to `end` bytes.
+    pub fn check_fits(&self, file: &Path, end: u64) -> io::Result<()> {
         if !self.has_size() && !self.0.lock().database.is_full {
             return Ok(());
         }
-        let link = PathBuf::from(format!("/proc/self/fd/{file}"));
-        match end.saturating_sub(fs::metadata(&link)?.len()) {
-            0 => Ok(()),
-            bytes => self.check_growth(&fs::read_link(link)?, bytes),
-        }
+        self.check_growth(file, end.saturating_sub(fs::metadata(file)?.len()))
     }
 
     fn check_growth(&self, file: &Path, bytes: u64) -> io::Result<()> {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::io;
 use std::net::SocketAddr;
 use std::ops::RangeInclusive;
-use std::os::fd::RawFd;
+use std::path::Path;
 use std::process::{Command, Output};
 use std::rc::Rc;
 use std::sync::Arc;
@@ -143,7 +143,7 @@ impl Host for ProcessHost {
         Arc::new(self.hardware.disk.clone())
     }
 
-    fn check_fits(&self, file: RawFd, end: u64) -> io::Result<()> {
+    fn check_fits(&self, file: &Path, end: u64) -> io::Result<()> {
         self.hardware.disk.check_fits(file, end)
     }
 

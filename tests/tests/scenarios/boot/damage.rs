@@ -113,21 +113,21 @@ pub async fn the_only_member_restores_its_backup(kubelet: Kubelet) {
 pub async fn a_changed_value_is_found_by_its_checksum(kubelet: Kubelet) {
     let pods = kubelet.initial_members(3);
     let ids = marked(&kubelet, &pods).await;
-    files::flip(&files::checkpointed(&pods[0]), MARK);
+    files::flip(&files::history(&pods[0]), MARK);
     pods[0].start();
     is_rebuilt(&kubelet, &pods, ids[0]).await;
 }
 
-/// A historical read, or the next write, hits the damaged pages.
+/// A historical read hits the damaged block.
 pub async fn pages_that_break_under_a_member_are_rebuilt(kubelet: Kubelet) {
     let pods = kubelet.cluster(3).await;
     let revision = put(&pods[0], &MARK.repeat(PAGE_BYTES)).await;
     let ids = marked(&kubelet, &pods).await;
-    let database = files::checkpointed(&pods[0]);
+    let history = files::history(&pods[0]);
     kubelet.start(&pods).await;
-    files::overwrite(&database, 0, &vec![0xff; fs::read(&database).unwrap().len()]);
+    files::overwrite(&history, 0, &vec![0xff; fs::read(&history).unwrap().len()]);
     let old = pb::RangeRequest { key: "mark".into(), revision, ..Default::default() };
-    pods[0].client().range(old).await.expect_err("its pages are gone");
+    pods[0].client().range(old).await.expect_err("its block is gone");
     is_rebuilt(&kubelet, &pods, ids[0]).await;
 }
 

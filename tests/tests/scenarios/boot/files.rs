@@ -48,6 +48,13 @@ pub fn checkpointed(pod: &Pod) -> PathBuf {
     path
 }
 
+/// The newest history file of the member's database.
+pub fn history(pod: &Pod) -> PathBuf {
+    let directory =
+        database(pod).file_stem().unwrap().to_str().unwrap().replace("state", "snap/history");
+    newest(pod, &directory, "rows")
+}
+
 pub fn segment(pod: &Pod) -> PathBuf {
     newest(pod, "wal", "wal")
 }

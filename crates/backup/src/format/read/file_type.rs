@@ -12,7 +12,7 @@ const STARTS: [(&[u8], &str); 2] = [
     (
         storage::MARKER_TITLE.as_bytes(),
         "the marker of a Quorate member, which holds no data; use a file from snapshot save, or restore the \
-         member's member/snap/state-*.db with --skip-hash-check",
+         member's member/snap/state-*.db, with its history-* directory beside it, and --skip-hash-check",
     ),
 ];
 

@@ -61,7 +61,7 @@ fn lengths(backend: &Backend) -> Vec<RowLength> {
 }
 
 fn freeze(backend: &Backend) -> FrozenState {
-    let rows = backend.export_holding(None, backend.hold_rows()).unwrap();
+    let rows = backend.export(None).unwrap();
     FrozenState { rows, members: Vec::new(), removed: Vec::new(), lineage: None }
 }
 

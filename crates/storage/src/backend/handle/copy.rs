@@ -1,12 +1,13 @@
 //! Opening a database file that was copied out of a data directory.
 
 use std::fs;
-use std::io::{self, Read};
-use std::path::Path;
+use std::io::Read;
+use std::path::{Path, PathBuf};
 
-use super::Backend;
+use super::stored::copy_database;
+use super::{Backend, FIRST_NUMBER};
 use crate::backend::error::BackendError;
-use crate::backend::files::{self, wal_path};
+use crate::backend::files;
 use crate::backend::schema;
 use crate::backend::sqlite::pread;
 use crate::backend::state::options::BackendOptions;
@@ -20,21 +21,15 @@ impl Backend {
             && start == files::SQLITE_START
     }
 
-    /// Copies `file`, and its write-ahead file `<file>-wal` if there is one, into the empty directory `scratch`,
-    /// verifies the copy and opens it. The originals are not changed. Blocks.
+    /// Copies `file`, its write-ahead file `<file>-wal` if there is one, and its history files into the empty directory
+    /// `scratch`, verifies the copy and opens it. The originals are not changed. Blocks.
     ///
     /// # Errors
     /// When a file cannot be copied, or the database is damaged, newer, or of another product.
     pub fn open_copy(file: &Path, scratch: &Path) -> Result<Self, BackendError> {
-        let copy = files::state_path(scratch, 1);
-        copy_contents(file, &copy).map_err(|error| BackendError::io("copying", file, error))?;
-        let wal = wal_path(file);
-        match copy_contents(&wal, &wal_path(&copy)) {
-            Err(error) if error.kind() != io::ErrorKind::NotFound => {
-                return Err(BackendError::io("copying", &wal, error));
-            }
-            _ => {}
-        }
+        let history = history_beside(file)?;
+        copy_database(file, history.as_deref(), scratch, FIRST_NUMBER)?;
+        let copy = files::state_path(scratch, FIRST_NUMBER);
         // A file that was copied while its member wrote to it can mix pages of two states.
         let reader = schema::open_reader(&copy)?;
         let check = move || reader.query_row("PRAGMA integrity_check(1)", [], |row| row.get(0));
@@ -48,9 +43,16 @@ impl Backend {
     }
 }
 
-/// Unlike [`fs::copy`], leaves the copy writable when the original is read-only.
-fn copy_contents(from: &Path, to: &Path) -> io::Result<()> {
-    bounded::check_regular_file(from, u64::MAX)?;
-    io::copy(&mut fs::File::open(from)?, &mut host::files::private().create_new(true).open(to)?)
-        .map(drop)
+/// The history directory that belongs to `file`. An older format needs none.
+fn history_beside(file: &Path) -> Result<Option<PathBuf>, BackendError> {
+    if files::has_older_format(file)? {
+        return Ok(None);
+    }
+    let number = file.file_name().and_then(|name| files::state_number(name.to_str()?));
+    let history = number.map(|it| files::history_path(linux::files::directory_of(file), it));
+    history.filter(|history| history.is_dir()).map(Some).ok_or_else(|| {
+        let reason = "the file alone has no keys; copy state-N.db together with the directory history-N \
+                      beside it, and keep both names";
+        BackendError::io("restoring from", file, reason)
+    })
 }

@@ -1,22 +1,19 @@
-//! Reads rows: first from the overlay of uncommitted rows, then from the database.
+//! Reads rows from the history files, and from the overlay of uncommitted rows.
 
 use std::ops::ControlFlow;
 
-use rusqlite::{Connection, OptionalExtension, Row, params};
 use store::{History, HistoryError, Record, Revision, RowBuffer, RowKind};
 
 use super::Backend;
-use crate::backend::error::{BackendError, no_record};
+use crate::backend::error::BackendError;
 use crate::backend::read::generation::Generation;
-use crate::backend::schema::rows::in_order;
-use crate::backend::schema::{checksum, row_kind};
 
-/// Rows read at once; the visitor runs between such steps, when no transaction is open.
+/// Rows read at once. The visitor runs between such steps, so a slow one keeps no file on disk.
 const STEP_ROWS: usize = 512;
 /// Bytes of records after which a step ends early.
 const STEP_BYTES: usize = 1 << 20;
 
-pub(super) type StoredRow = (Revision, RowKind, Record);
+type StoredRow = (Revision, RowKind, Record);
 
 impl History for Backend {
     fn load(&self, revision: Revision) -> Result<Record, HistoryError> {
@@ -27,13 +24,9 @@ impl History for Backend {
             }
             view.generation.clone()
         };
-        let found = generation.read(|connection| load_row(connection, revision));
-        found.map_err(|error| self.unreadable(&generation, error))?.ok_or_else(|| {
-            if !self.0.shared.view.read().awaits_load {
-                self.verify_soon();
-            }
-            HistoryError::Missing(revision)
-        })
+        let found = generation.history.load(revision);
+        let found = found.map_err(|error| self.unreadable(&generation, error.into()))?;
+        found.ok_or(HistoryError::Missing(revision))
     }
 
     fn scan(
@@ -47,15 +40,14 @@ impl History for Backend {
 
     fn scan_from(
         &self,
-        first: Revision,
+        mut first: Revision,
         to: i64,
         visit: &mut dyn FnMut(Revision, RowKind, Record) -> ControlFlow<()>,
     ) -> Result<(), HistoryError> {
-        let mut after = Revision::new(first.main, first.sub - 1);
         loop {
-            let rows = self.step(after, to)?;
+            let rows = self.step(first, to)?;
             let Some((last, ..)) = rows.last() else { return Ok(()) };
-            after = *last;
+            first = Revision::new(last.main, last.sub + 1);
             for (revision, kind, record) in rows {
                 if visit(revision, kind, record).is_break() {
                     return Ok(());
@@ -70,113 +62,60 @@ impl Backend {
         HistoryError::Io(self.corruption_report(generation).pass(error).to_string())
     }
 
-    /// The next rows with `after < revision` and `main <= to`; empty at the end. The overlay is read first, so a
-    /// row that is committed in between is found twice and never missed.
-    fn step(&self, after: Revision, to: i64) -> Result<Vec<StoredRow>, HistoryError> {
-        let (pending, newest, generation) = {
+    /// The next rows from `first` up to the main revision `to`; empty at the end. The overlay is read first, so a row that
+    /// moves to the files in between is never missed.
+    fn step(&self, first: Revision, to: i64) -> Result<Vec<StoredRow>, HistoryError> {
+        let (pending, generation) = {
             let view = self.0.shared.view.read();
-            let pending = pending_rows(&view.overlay, after, to);
-            (pending, view.revisions.newest().unwrap_or_default(), view.generation.clone())
+            (pending_rows(&view.overlay, first, to), view.generation.clone())
         };
-        let (stored, complete) = generation
-            .read(|connection| rows_after(connection, after, to))
-            .map_err(|error| self.unreadable(&generation, error))?;
-        // If the step is incomplete, overlay rows after its last row are left for the next step.
-        let end = if complete { None } else { stored.last().map(|(revision, ..)| *revision) };
-        let newest_stored = stored.last().map_or(after, |(revision, ..)| *revision);
-        let mut rows = stored;
-        let overlapping = pending.iter().any(|(revision, ..)| *revision <= newest_stored);
-        rows.extend(
-            pending.into_iter().filter(|(revision, ..)| end.is_none_or(|end| *revision <= end)),
-        );
-        if overlapping {
-            rows.sort_by_key(|(revision, ..)| *revision);
-            rows.dedup_by_key(|(revision, ..)| *revision);
-        }
-        // An empty step ends the scan, so nothing that existed before the read may be left.
-        let end_of_scan = newest.min(Revision::new(to, i64::MAX));
-        let through = rows.last().map_or(end_of_scan, |(revision, ..)| *revision);
-        self.check_complete(&generation, after, through, &rows)?;
-        Ok(rows)
-    }
-
-    /// Fails when `rows` lack a row of `(after, through]`. Called after the read, so that the view knows of every
-    /// removal that the read has seen.
-    fn check_complete(
-        &self,
-        generation: &Generation,
-        after: Revision,
-        through: Revision,
-        rows: &[StoredRow],
-    ) -> Result<(), HistoryError> {
-        let view = self.0.shared.view.read();
-        let found = rows.iter().map(|(revision, ..)| *revision);
-        let missing = view.revisions.first_missing(after, through, found);
-        let missing = if view.generation.number == generation.number { missing } else { None };
-        drop(view);
-        let Some(missing) = missing else { return Ok(()) };
-        let reason = format!("the row of revision {missing} is missing");
-        Err(self.unreadable(generation, BackendError::corrupt(&generation.path, reason)))
+        let stored = stored_rows(&generation, first, to);
+        let stored = stored.map_err(|error| self.unreadable(&generation, error))?;
+        Ok(if stored.is_empty() { pending } else { stored })
     }
 }
 
-fn load_row(connection: &Connection, revision: Revision) -> rusqlite::Result<Option<Record>> {
-    let row = connection
-        .prepare_cached("SELECT * FROM rev WHERE main = ?1 AND sub = ?2")?
-        .query_row(params![revision.main, revision.sub], read_row)
-        .optional()?;
-    // In a damaged b-tree a search can end at another row.
-    Ok(row.filter(|(found, ..)| *found == revision).map(|(.., record)| record))
+/// The rows of one step so far.
+struct Step {
+    rows: Vec<StoredRow>,
+    rows_max: usize,
+    bytes: usize,
 }
 
-fn step_rows() -> usize {
-    host::limit("history step rows", STEP_ROWS, 2..=16)
-}
-
-/// One step of the uncommitted rows with `after < revision` and `main <= to`.
-fn pending_rows(overlay: &RowBuffer, after: Revision, to: i64) -> Vec<StoredRow> {
-    let (mut rows, mut bytes) = (Vec::new(), 0);
-    for (revision, kind, record) in overlay.rows_after(after).take(step_rows()) {
-        if revision.main > to || bytes >= STEP_BYTES {
-            break;
-        }
-        bytes += record.as_bytes().len();
-        rows.push((revision, kind, record));
+impl Step {
+    fn new() -> Self {
+        let rows_max = host::limit("history step rows", STEP_ROWS, 2..=16);
+        Self { rows: Vec::new(), rows_max, bytes: 0 }
     }
-    rows
+
+    fn push(&mut self, row: StoredRow) -> ControlFlow<()> {
+        self.bytes += row.2.as_bytes().len();
+        self.rows.push(row);
+        let is_full = self.rows.len() == self.rows_max || self.bytes >= STEP_BYTES;
+        if is_full { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+    }
 }
 
-/// Reads one step of rows and returns whether it reached the end.
-fn rows_after(
-    connection: &Connection,
-    after: Revision,
+fn pending_rows(overlay: &RowBuffer, first: Revision, to: i64) -> Vec<StoredRow> {
+    let mut step = Step::new();
+    let rows = overlay.rows_after(Revision::new(first.main, first.sub - 1));
+    let _ =
+        rows.take_while(|(revision, ..)| revision.main <= to).try_for_each(|row| step.push(row));
+    step.rows
+}
+
+fn stored_rows(
+    generation: &Generation,
+    first: Revision,
     to: i64,
-) -> rusqlite::Result<(Vec<StoredRow>, bool)> {
-    let mut statement = connection.prepare_cached(
-        "SELECT * FROM rev
-         WHERE (main, sub) > (?1, ?2) AND main <= ?3 ORDER BY main, sub",
-    )?;
-    let mut found = statement.query(params![after.main, after.sub, to])?;
-    let mut rows: Vec<StoredRow> = Vec::new();
-    let (mut bytes, rows_max) = (0, step_rows());
-    while let Some(row) = found.next()? {
-        let row = read_row(row)?;
-        in_order(rows.last().map_or(after, |(last, ..)| *last), row.0)?;
-        bytes += row.2.as_bytes().len();
-        rows.push(row);
-        if rows.len() == rows_max || bytes >= STEP_BYTES {
-            return Ok((rows, false));
-        }
-    }
-    Ok((rows, true))
-}
-
-/// Reads main, sub, kind and record; a damaged row is an error, never skipped.
-pub(super) fn read_row(row: &Row<'_>) -> rusqlite::Result<StoredRow> {
-    let (main, sub, kind, record) = checksum::version(row)?;
-    Ok((
-        Revision::new(main, sub),
-        row_kind(kind)?,
-        Record::from_encoded(&record).map_err(no_record)?,
-    ))
+) -> Result<Vec<StoredRow>, BackendError> {
+    let (mut step, mut invalid) = (Step::new(), None);
+    generation.history.reader().scan(first, to, &mut |(revision, kind, record)| {
+        let Ok(record) = Record::from_encoded(record) else {
+            invalid = Some(format!("the row of revision {revision} has no valid record"));
+            return ControlFlow::Break(());
+        };
+        step.push((revision, kind, record))
+    })?;
+    invalid.map_or(Ok(step.rows), |reason| Err(BackendError::corrupt(&generation.path, reason)))
 }

@@ -4,7 +4,6 @@ mod copy;
 mod history;
 mod loading;
 pub(super) mod stored;
-mod verify;
 
 use std::path::Path;
 use std::sync::Arc;
@@ -13,29 +12,30 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use bytes::Bytes;
 use host::thread::{self, JoinHandle};
 use parking_lot::{Mutex, RwLock};
-use store::{Change, Revision, RowBuffer};
+use store::{Change, RowBuffer};
 
+use super::conversion::{self, CONVERTED_NUMBER};
 use super::error::BackendError;
+use super::files;
+use super::incoming::{IncomingDatabase, IncomingFiles};
 use super::read::generation::Generation;
-use super::read::revisions::Revisions;
-use super::schema::digest::Digests;
-use super::state::holds::{RemovalPermit, RowHold};
 use super::state::options::BackendOptions;
-use super::state::pending::{Batch, FlushDone, Queue, Received, View, WriterRequest};
+use super::state::pending::{Batch, COMMIT_ROWS, FlushDone, Queue, View, WriterRequest};
 use super::state::progress::{ProgressCounters, WriterProgress};
 use super::state::shared::{CorruptionReport, Health, RESERVE_BYTES_MIN, Shared, WriterStatus};
 use super::writer::Writer;
-use super::{files, schema};
+use super::writer::database::Database;
 use crate::position::LogPosition;
-use verify::Verification;
 
-/// With more free space than this, the disk can hold the whole queue twice: in the write-ahead file and the
-/// database.
-const WAITING_MATTERS_BYTES: u64 = 128 << 20;
+/// With more free space than this, the disk can hold the reserve and the whole queue twice.
+const WAITING_MATTERS_BYTES: u64 = 256 << 20;
 
 /// The part of the reserve that counts as headroom. Without it, writes would slow to a trickle just before the disk is
 /// reported as full.
 const RESERVE_BYTES_LENT: u64 = RESERVE_BYTES_MIN / 4;
+
+/// The number of an empty database.
+const FIRST_NUMBER: u64 = 1;
 
 /// The database; cloning shares it. Also the [`store::History`] of the store.
 #[derive(Clone)]
@@ -44,7 +44,6 @@ pub struct Backend(pub(super) Arc<Inner>);
 pub(super) struct Inner {
     pub shared: Arc<Shared>,
     thread: Mutex<Option<JoinHandle>>,
-    verification: Mutex<Option<Verification>>,
 }
 
 impl Backend {
@@ -56,34 +55,33 @@ impl Backend {
         files::check(directory)
     }
 
-    /// Opens the database in a directory, or makes an empty one.
+    /// The free disk space that a start needs to convert the directory's database from an older format; `None` if there is
+    /// nothing to convert. Changes nothing, and works beside a running member.
+    ///
+    /// # Errors
+    /// When the database cannot be read.
+    pub fn conversion_bytes(directory: &Path) -> Result<Option<u64>, BackendError> {
+        let Some((number, path)) = files::current_state(directory)? else { return Ok(None) };
+        Ok(files::has_older_format(&path)?.then(|| files::state_bytes(directory, number)))
+    }
+
+    /// Opens the database in a directory, or makes an empty one. One of an older format is converted, and stays as it is
+    /// until the first write.
     ///
     /// # Errors
     /// When the directory cannot be used, or holds a database that is damaged or newer.
     pub fn open(options: BackendOptions) -> Result<Self, BackendError> {
-        files::check(&options.path)?;
-        let (number, path) = files::open_directory(&options.path)?;
-        files::reread_wal(&path)?;
-        let connection = schema::open_writer(&path)?;
-        let at = |error| BackendError::sqlite_read("reading", &path, &error);
-        // Verify `meta` before trusting the position and the membership in it.
-        Digests::stored(&connection).map_err(at)?;
-        let membership: Option<Vec<u8>> =
-            schema::meta(&connection, schema::META_MEMBERSHIP).map_err(at)?;
-        let generation = Arc::new(Generation::open(number, &path)?);
+        let (number, original) = prepare_directory(&options.path)?;
+        let database = Database::open(&options.path, number)?;
         let shared = Arc::new(Shared {
             view: RwLock::new(View {
                 overlay: RowBuffer::default(),
-                revisions: Revisions::default(),
-                generation,
-                awaits_load: false,
+                generation: database.generation(),
             }),
             queue: Queue::new(options.batching),
-            holds: Mutex::default(),
-            removal_pace: Mutex::default(),
             state: Mutex::new(WriterStatus {
                 durable: None,
-                membership: membership.map(Bytes::from),
+                membership: database.membership()?,
                 health: Health::Good,
             }),
             progress: ProgressCounters::default(),
@@ -92,23 +90,20 @@ impl Backend {
             commit_observer: options.commit_observer,
             on_short: options.on_short,
             allocated_bytes: AtomicU64::new(0),
-            free_page_bytes: AtomicU64::new(0),
+            reclaimable_bytes: AtomicU64::new(0),
             free_space_bytes: AtomicU64::new(u64::MAX),
             skips_values: AtomicBool::new(false),
             incoming: AtomicU64::new(1),
             #[cfg(test)]
-            pages_max: AtomicU64::new(u64::from(u32::MAX - 1)),
+            rejects_commits: AtomicBool::new(false),
             #[cfg(test)]
             free_bytes: AtomicU64::new(u64::MAX),
         });
-        let writer = Writer::new(shared.clone(), connection, &path)?;
+        let path = database.path.clone();
+        let writer = Writer::new(shared.clone(), database, original)?;
         let thread = thread::spawn("db-writer", move || writer.run())
             .map_err(|error| BackendError::io("starting the writer of", &path, error))?;
-        Ok(Self(Arc::new(Inner {
-            shared,
-            thread: Mutex::new(Some(thread)),
-            verification: Mutex::default(),
-        })))
+        Ok(Self(Arc::new(Inner { shared, thread: Mutex::new(Some(thread)) })))
     }
 
     /// The durable applied position; `None` if nothing has been applied.
@@ -177,50 +172,21 @@ impl Backend {
         self.0.shared.queue.drain();
     }
 
-    /// Returns all free pages to the file system and truncates the write-ahead file, in steps between commits.
-    /// Everything enqueued earlier is then committed and synced. Partly used pages are not repacked. An open
-    /// snapshot reader prevents the truncation.
+    /// Returns the disk space of all compacted rows to the file system and truncates the write-ahead file, in steps between
+    /// commits. Everything enqueued earlier is then committed and synced. A running snapshot keeps its files.
     ///
     /// # Errors
-    /// `done` gets one if there is no disk space for moving pages, or the writer has stopped.
+    /// `done` gets one if there is no disk space for a copy of a history file, or the writer has stopped.
     pub fn shrink(&self, done: FlushDone) {
         self.0.shared.queue.order(WriterRequest::Shrink(done));
     }
 
     /// Has the writer activate a received database. Blocks.
-    pub(crate) fn activate(&self, received: Received) -> Result<(), BackendError> {
+    pub(crate) fn activate(&self, received: IncomingFiles) -> Result<(), BackendError> {
         let (sender, receiver) = thread::oneshot();
         let done = Box::new(move |outcome| sender.send(outcome));
-        self.0.shared.queue.order(WriterRequest::Install(Box::new(received), done));
+        self.0.shared.queue.order(WriterRequest::Install(received, done));
         receiver.wait().unwrap_or(Err(BackendError::Closed))
-    }
-
-    /// Postpones further deletions, for [`Self::snapshot_holding`] or [`Self::export_holding`]. Flush in between, so
-    /// that earlier deletions are committed. `None` if deletions have already waited too long for other readers.
-    pub fn hold_rows(&self) -> Option<RowHold> {
-        let shared = self.0.shared.clone();
-        let number = shared.holds.lock().add_reader(host::Instant::now());
-        if number.is_none() {
-            tracing::warn!(
-                "earlier snapshots have delayed compaction for too long, so SQLite's WAL grows during this one; \
-                 take fewer backups at once"
-            );
-        }
-        Some(RowHold { number: number?, shared })
-    }
-
-    /// Must be held while deletions are enqueued. `None` while a [`RowHold`] covers `oldest`, the first row to delete.
-    pub fn permit_removal(&self, oldest: Revision) -> Option<RemovalPermit<'_>> {
-        let shared = &*self.0.shared;
-        let through = shared.holds.lock().add_remover(oldest, host::Instant::now())?;
-        shared.removal_pace.lock().begin_pass();
-        Some(RemovalPermit { shared, through })
-    }
-
-    /// Records that the caller has no more deletions to enqueue, so readers get holds again.
-    pub fn removals_are_queued(&self) {
-        self.0.shared.holds.lock().forget_waiting();
-        self.0.shared.removal_pace.lock().end_pass();
     }
 
     /// The state of the writer. The disk also counts as full if the queued batches would fill it.
@@ -260,34 +226,20 @@ impl Backend {
         self.0.shared.queue.waiting().rows
     }
 
-    /// How many deletions may be enqueued now. While that is 0, wait for a commit or for new rows.
-    pub fn removals_max(&self) -> usize {
-        let paced = self.0.shared.removal_pace.lock().limit(host::Instant::now());
-        self.0.shared.queue.removals_max(paced)
+    /// Whether compaction should wait for a commit before it enqueues more rows to remove.
+    pub fn has_many_removals(&self) -> bool {
+        self.0.shared.queue.waiting().removals >= COMMIT_ROWS
     }
 
-    /// The size of the database's pages as of the last commit, including free pages. The write-ahead file is not
-    /// added: its length reflects recent activity, not the amount of data.
+    /// The size of the tables and the history files as of the last commit. The write-ahead file is not added: its length
+    /// reflects recent activity, not the amount of data.
     pub fn size_bytes(&self) -> u64 {
         self.0.shared.allocated_bytes.load(Ordering::Relaxed)
     }
 
     /// The part of [`Self::size_bytes`] that [`Self::shrink`] would release, as of the last commit.
     pub fn free_page_bytes(&self) -> u64 {
-        self.0.shared.free_page_bytes.load(Ordering::Relaxed)
-    }
-
-    /// Bytes of pages that hold data. Blocks on a read.
-    ///
-    /// # Errors
-    /// When the database cannot be read.
-    pub fn in_use_bytes(&self) -> Result<u64, BackendError> {
-        self.generation().read(|connection| {
-            let pragma =
-                |name| connection.pragma_query_value(None, name, |row| row.get::<_, i64>(0));
-            let pages = pragma("page_count")? - pragma("freelist_count")?;
-            Ok((pages * pragma("page_size")?).unsigned_abs())
-        })
+        self.0.shared.reclaimable_bytes.load(Ordering::Relaxed)
     }
 
     /// The directory of the database files.
@@ -319,11 +271,28 @@ impl Backend {
     }
 }
 
+/// Returns the number of the database to open, and that of the database from which it was just converted, if any.
+fn prepare_directory(directory: &Path) -> Result<(u64, Option<u64>), BackendError> {
+    files::check(directory)?;
+    let Some(number) = files::open_directory(directory)? else {
+        IncomingDatabase::create(directory, FIRST_NUMBER)?.finish()?.activate(FIRST_NUMBER)?;
+        return Ok((FIRST_NUMBER, None));
+    };
+    let path = files::state_path(directory, number);
+    if !files::has_older_format(&path)? {
+        return Ok((number, None));
+    }
+    // No release has given this number to a database of an older format, so its header is damaged.
+    if number == CONVERTED_NUMBER {
+        return Err(BackendError::corrupt(&path, "its format is too old for its name"));
+    }
+    conversion::convert(directory, number)?;
+    Ok((CONVERTED_NUMBER, Some(number)))
+}
+
 impl Inner {
     fn close(&self) {
         self.shared.queue.close();
-        let verification = self.verification.lock().take();
-        verification.into_iter().for_each(Verification::stop);
         let Some(thread) = self.thread.lock().take() else { return };
         thread.join();
     }

@@ -1,19 +1,18 @@
 //! Inspects, copies and bumps the revision of a stopped member's database.
 
 use std::fs;
+use std::io;
 use std::path::Path;
 
 use bytes::Bytes;
 use rusqlite::Connection;
-use rusqlite::config::DbConfig;
 use store::{MemberAttributes, Options, Store};
 
-use super::Backend;
+use super::{Backend, prepare_directory};
 use crate::backend::error::BackendError;
 use crate::backend::files::{self, wal_path};
 use crate::backend::read::load;
-use crate::backend::schema::digest::{Baseline, Digests};
-use crate::backend::schema::migration::Migration;
+use crate::backend::schema::digest::Digests;
 use crate::backend::schema::table::Table;
 use crate::backend::schema::tables::Tables;
 use crate::backend::schema::{self, auth, v2};
@@ -49,18 +48,10 @@ impl Backend {
     /// When it cannot be read, or is none of this product's.
     pub fn look(directory: &Path) -> Result<Option<StoredState>, BackendError> {
         files::check(directory)?;
-        let Some((_, path)) = files::current_state(directory)? else { return Ok(None) };
-        let at = |error| BackendError::sqlite_read("reading", &path, &error);
-        let has_wal = wal_path(&path).exists();
-        let connection = schema::open_reader(&path)?;
-        // A normal close would checkpoint an existing write-ahead file, and deletes one that this reader has created.
-        connection
-            .set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, has_wal)
-            .map_err(at)?;
-        let bytes =
-            [path.clone(), wal_path(&path)].into_iter().filter_map(|path| fs::metadata(path).ok());
-        let bytes = bytes.map(|found| found.len()).sum();
-        read(&connection, bytes).map(Some).map_err(at)
+        let Some((number, path)) = files::current_state(directory)? else { return Ok(None) };
+        let connection = schema::open_unchanged(&path, wal_path(&path).exists())?;
+        let stored = read(&connection, files::state_bytes(directory, number));
+        stored.map(Some).map_err(|error| BackendError::sqlite_read("reading", &path, &error))
     }
 
     /// Copies the active database, which no process may be using, to an existing empty directory. The copy is not
@@ -70,20 +61,7 @@ impl Backend {
     /// When it cannot be read or written.
     pub fn copy(from: &Path, to: &Path) -> Result<(), BackendError> {
         let Some((number, path)) = files::current_state(from)? else { return Ok(()) };
-        let copy = files::state_path(to, number);
-        for (from, to) in [(path.clone(), copy.clone()), (wal_path(&path), wal_path(&copy))] {
-            // `fs::copy` would also set the mode, which some file systems refuse.
-            let copied = fs::File::open(&from).and_then(|mut file| {
-                let mut copy = host::files::private().create(true).truncate(true).open(&to)?;
-                std::io::copy(&mut file, &mut copy)
-            });
-            match copied {
-                Err(error) if error.kind() == std::io::ErrorKind::NotFound && from != path => {}
-                Err(error) => return Err(BackendError::io("copying", &from, error)),
-                Ok(_) => {}
-            }
-        }
-        Ok(())
+        copy_database(&path, Some(&files::history_path(from, number)), to, number)
     }
 
     /// Bumps the revision of a database that no process uses, and compacts all history before it. A client that
@@ -93,16 +71,20 @@ impl Backend {
     /// # Errors
     /// When it cannot be written, or its revision is above `revision`.
     pub fn raise_revision(directory: &Path, revision: i64) -> Result<(), BackendError> {
-        let Some((_, path)) = files::current_state(directory)? else { return Ok(()) };
+        if files::current_state(directory)?.is_none() {
+            return Ok(());
+        }
+        let (number, original) = prepare_directory(directory)?;
+        original.map_or(Ok(()), |original| files::remove_state(directory, original))?;
+        let path = files::state_path(directory, number);
         let at = |error: rusqlite::Error| BackendError::sqlite("writing", &path, &error);
-        let connection = Tables::new(schema::open_writer(&path)?, Baseline::default());
+        let connection = Tables::new(schema::open_writer(&path)?);
         let current: Option<i64> = schema::meta(&connection, schema::META_CURRENT).map_err(at)?;
         let current = current.unwrap_or(EMPTY_REVISION);
         if current > revision {
             let reason = format!("its revision {current} is already above {revision}");
             return Err(BackendError::io("raising the revision of", &path, reason));
         }
-        Migration::begin(&connection).map_err(at)?;
         connection.begin().map_err(at)?;
         schema::set_meta(&connection, schema::META_CURRENT, revision).map_err(at)?;
         schema::set_meta(&connection, schema::META_COMPACTED, revision).map_err(at)?;
@@ -113,10 +95,49 @@ impl Backend {
     }
 }
 
+/// Copies the database `file` with its write-ahead file and the directory `history`, as far as those two exist, to the database
+/// `number` of the directory `to`.
+pub(super) fn copy_database(
+    file: &Path,
+    history: Option<&Path>,
+    to: &Path,
+    number: u64,
+) -> Result<(), BackendError> {
+    if let Some(history) = history {
+        copy_history(history, &files::history_path(to, number))?;
+    }
+    let copy = files::state_path(to, number);
+    copy_contents(file, &copy).map_err(|error| BackendError::io("copying", file, error))?;
+    let wal = wal_path(file);
+    match copy_contents(&wal, &wal_path(&copy)) {
+        Err(error) if error.kind() != io::ErrorKind::NotFound => {
+            Err(BackendError::io("copying", &wal, error))
+        }
+        _ => Ok(()),
+    }
+}
+
+fn copy_history(from: &Path, to: &Path) -> Result<(), BackendError> {
+    for name in files::list_if_present(from)? {
+        fs::create_dir_all(to).map_err(|error| BackendError::io("making", to, error))?;
+        let file = from.join(&name);
+        copy_contents(&file, &to.join(name))
+            .map_err(|error| BackendError::io("copying", &file, error))?;
+    }
+    Ok(())
+}
+
+/// [`fs::copy`] would also set the mode, which some file systems refuse, and which may be read-only.
+fn copy_contents(from: &Path, to: &Path) -> io::Result<()> {
+    bounded::check_regular_file(from, u64::MAX)?;
+    let mut copy = host::files::private().create(true).truncate(true).open(to)?;
+    io::copy(&mut fs::File::open(from)?, &mut copy).map(drop)
+}
+
 fn read(connection: &Connection, bytes: u64) -> rusqlite::Result<StoredState> {
     let mut loader = Store::loader(Options::default());
     load::load_meta(connection, &mut loader)?;
-    let (stored, mut found) = (Digests::stored(connection)?, Digests::default());
+    let (stored, mut found) = (Digests::of_any_format(connection)?, Digests::default());
     load::load_members(connection, &mut loader, &mut found)?;
     stored.iter().try_for_each(|stored| stored.check(Table::MEMBER.name, &found))?;
     let store = loader.finish();

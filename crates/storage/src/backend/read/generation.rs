@@ -1,56 +1,50 @@
-//! One database file and the connections that read it.
+//! One database as its readers see it.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
-use host::thread::Condvar;
-use parking_lot::Mutex;
 use rusqlite::Connection;
 
 use crate::backend::error::BackendError;
-use crate::backend::schema;
-use crate::backend::schema::digest::Baseline;
+use crate::backend::schema::digest::Digests;
+use crate::backend::schema::{self, catalogue};
+use crate::history::{HistoryReader, SharedHistory};
 
-/// Reads that run at the same time; more wait their turn.
-const READERS: usize = 2;
+/// An attempt to open a view fails only if the writer completes another commit within a few microseconds.
+const ATTEMPTS_MAX: usize = 100;
 
-/// One database file and its read connections. Installing a snapshot starts a new generation, and readers of the
-/// old one finish on the old file. File names are never reused, because SQLite deletes a write-ahead file by name
-/// when its last connection closes.
+/// One database file and its history. Installing a snapshot starts a new generation, and readers of the old one finish on
+/// the old files. File names are never reused, because SQLite deletes a write-ahead file by name when its last connection
+/// closes.
 pub(crate) struct Generation {
     pub number: u64,
     pub path: PathBuf,
-    pub baseline: Baseline,
-    idle: Mutex<Vec<Connection>>,
-    returned: Condvar,
+    pub history: SharedHistory,
+}
+
+/// The tables and the history as of one commit.
+pub(crate) struct CommittedView {
+    /// In a read transaction. The write-ahead file grows until that ends, so read the tables first.
+    pub connection: Connection,
+    pub digests: Digests,
+    pub rows: HistoryReader,
 }
 
 impl Generation {
-    /// Opens the readers; the file is in WAL mode already.
-    pub fn open(number: u64, path: &Path) -> Result<Self, BackendError> {
-        let idle = (0..READERS).map(|_| schema::open_reader(path)).collect::<Result<_, _>>()?;
-        let (path, baseline) = (path.to_owned(), Baseline::default());
-        Ok(Self { number, path, baseline, idle: Mutex::new(idle), returned: Condvar::default() })
-    }
-
-    /// Runs a read that is short: while it runs, the write-ahead file cannot be reused.
-    pub fn read<R>(
-        &self,
-        read: impl FnOnce(&Connection) -> rusqlite::Result<R>,
-    ) -> Result<R, BackendError> {
-        let connection = self.take();
-        let outcome = read(&connection);
-        self.idle.lock().push(connection);
-        self.returned.notify_one();
-        outcome.map_err(|error| BackendError::sqlite_read("reading", &self.path, &error))
-    }
-
-    fn take(&self) -> Connection {
-        let mut idle = self.idle.lock();
-        loop {
-            if let Some(connection) = idle.pop() {
-                return connection;
+    /// Opens a view of the last commit. Never waits for the writer.
+    pub fn view(&self) -> Result<CommittedView, BackendError> {
+        let at = |error| BackendError::sqlite_read("reading", &self.path, &error);
+        let connection = schema::open_reader(&self.path)?;
+        for _ in 0..ATTEMPTS_MAX {
+            // The first read of the transaction fixes the view.
+            connection.execute_batch("BEGIN").map_err(at)?;
+            let sequence = catalogue::sequence(&connection).map_err(at)?;
+            let rows = self.history.reader_of(sequence);
+            let digests = Digests::stored(&connection).map_err(at)?;
+            if let Some(rows) = rows {
+                return Ok(CommittedView { connection, digests, rows });
             }
-            self.returned.wait(&mut idle);
+            connection.execute_batch("COMMIT").map_err(at)?;
         }
+        Err(BackendError::io("reading", &self.path, "no commit matches the history files"))
     }
 }

@@ -2,16 +2,12 @@
 
 mod versions;
 
-use std::path::Path;
-use std::thread;
-
 use api::etcdserverpb::{AlarmMember, Member};
 use prost::Message;
 use rusqlite::Connection;
 use store::{LeaseId, Loader, MemberAttributes, MemberId};
 
-use super::generation::Generation;
-use super::indexed::IndexedVersions;
+use super::generation::{CommittedView, Generation};
 use crate::backend::error::{BackendError, damaged};
 use crate::backend::schema::digest::{self, Digests};
 use crate::backend::schema::table::Table;
@@ -20,50 +16,36 @@ use crate::backend::schema::{self, auth, lease_checkpoints, v2};
 /// The small tables with a rowid.
 const ROWID_TABLES: [Table; 4] = [Table::LEASE, Table::MEMBER, Table::USER, Table::ROLE];
 
+/// How a load gets the versions of keys.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Versions {
+    Whole,
+    /// From the footers of the history files.
+    WithoutValues,
+    /// The loader has them already.
+    Loaded,
+}
+
+/// Adds the last commit to `loader`.
 pub(crate) fn read_verified(
     generation: &Generation,
-    versions: &mut IndexedVersions,
+    loader: &mut Loader,
+    versions: Versions,
 ) -> Result<(), BackendError> {
-    let Generation { path, baseline, .. } = generation;
-    let at = |error| BackendError::sqlite_read("reading", path, &error);
-    let connection = schema::open_reader(path)?;
-    connection.execute_batch("BEGIN").map_err(at)?;
-    if let Some(expected) = baseline.known(&connection).map_err(at)? {
-        let rows = expected.of(digest::VERSIONS).rows();
-        let found = read_all(connection, versions, Some(rows)).map_err(at)?;
-        return expected.check_all(&found).map_err(at);
+    let CommittedView { connection, digests, rows } = generation.view()?;
+    let rows = rows.into_lasting()?;
+    read_tables(&connection, loader)
+        .and_then(|found| digests.check_all(&found))
+        .map_err(|error| BackendError::sqlite_read("reading", &generation.path, &error))?;
+    drop(connection);
+    if versions == Versions::Loaded {
+        return Ok(());
     }
-    // The database has no digests. Its rows become the baseline, unless the pages show that some are hidden.
-    let found = thread::scope(|scope| {
-        let checking = scope.spawn(|| check_pages(path));
-        let found = read_all(connection, versions, None).map_err(at)?;
-        checking.join().expect("the checking thread does not panic").map(|()| found)
-    })?;
-    baseline.set(found);
-    Ok(())
-}
-
-fn check_pages(path: &Path) -> Result<(), BackendError> {
-    digest::check_pages(&schema::open_reader(path)?)
-        .map_err(|error| BackendError::sqlite_read("checking", path, &error))
-}
-
-fn read_all(
-    reader: Connection,
-    versions: &mut IndexedVersions,
-    rows_expected: Option<u64>,
-) -> rusqlite::Result<Digests> {
-    let mut found = read_other_tables(&reader, &mut versions.loader)?;
-    versions::load(reader, versions, rows_expected)?;
-    *found.of_mut(digest::VERSIONS) = versions.digest;
-    Ok(found)
+    versions::load(&generation.path, &rows, versions == Versions::WithoutValues, loader)
 }
 
 /// Loads everything but the versions of keys, and returns the digests of what it read.
-pub(crate) fn read_other_tables(
-    connection: &Connection,
-    loader: &mut Loader,
-) -> rusqlite::Result<Digests> {
+fn read_tables(connection: &Connection, loader: &mut Loader) -> rusqlite::Result<Digests> {
     let mut found = Digests::default();
     ROWID_TABLES.into_iter().try_for_each(|table| digest::check_structure(connection, table))?;
     Table::META.each(connection, &mut found, |_| Ok(()))?;

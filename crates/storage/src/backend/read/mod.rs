@@ -1,6 +1,4 @@
-//! Reads committed rows: the read connections, and the scan that loads the store.
+//! Reads committed rows: consistent views of a database, and the scan that loads the store.
 
 pub(crate) mod generation;
-pub(crate) mod indexed;
 pub(crate) mod load;
-pub(crate) mod revisions;

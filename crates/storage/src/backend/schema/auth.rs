@@ -257,23 +257,6 @@ mod tests {
         }
     }
 
-    /// Databases from before auth support lack the tables.
-    #[test]
-    fn missing_auth_tables_are_created() {
-        let temporary = tempfile::tempdir().unwrap();
-        let backend = open(&temporary);
-        backend.enqueue(batch(1, vec![row(2, 10)]));
-        flush(&backend);
-        backend.close();
-        drop(backend);
-        with_connection(&temporary, "DROP TABLE auth_user; DROP TABLE auth_role");
-        let backend = open(&temporary);
-        assert_eq!(backend.load(Options::default()).unwrap().current_revision(), 2);
-        backend.enqueue(batch(2, changes(1)));
-        flush(&backend);
-        assert_is_there(&backend, 1);
-    }
-
     fn with_connection(directory: &TempDir, sql: &str) {
         let path = directory.path().join("state-00000001.db");
         Connection::open(path).unwrap().execute_batch(sql).unwrap();

@@ -3,19 +3,18 @@
 use std::path::Path;
 use std::time::Duration;
 
+use rusqlite::config::DbConfig;
 use rusqlite::{Connection, OpenFlags, ffi};
 
-use super::digest::Baseline;
 use super::names::{FORMAT_CURRENT, FORMAT_OLDEST};
 use super::tables::Tables;
-use super::{format, rows, summaries};
 use crate::backend::error::BackendError;
 use crate::backend::sqlite;
 
 /// `application_id` of our database files: "QRTE".
 const APPLICATION_ID: i64 = 0x5152_5445;
 
-/// A write-ahead file that a long reader has made grow is truncated to this size. A transaction needs about a third of it.
+/// A write-ahead file that a long reader has made grow is truncated to this size.
 pub(crate) const WAL_BYTES_KEPT: i64 = 32 << 20;
 
 /// Page cache of the writing connection, KiB.
@@ -41,12 +40,13 @@ const TABLES: &str = "
     ) WITHOUT ROWID;
     CREATE TABLE member(id INTEGER PRIMARY KEY, attributes BLOB NOT NULL, sum INTEGER);
     CREATE TABLE meta(name TEXT PRIMARY KEY, value BLOB NOT NULL, sum INTEGER) WITHOUT ROWID;
-";
-
-/// Created if missing, because databases from before auth support lack them.
-const AUTH_TABLES: &str = "
-    CREATE TABLE IF NOT EXISTS auth_user(name TEXT PRIMARY KEY NOT NULL, user BLOB NOT NULL, sum INTEGER);
-    CREATE TABLE IF NOT EXISTS auth_role(name TEXT PRIMARY KEY NOT NULL, role BLOB NOT NULL, sum INTEGER);
+    CREATE TABLE lease_deadline(id INTEGER PRIMARY KEY, deadline_ms INTEGER NOT NULL, sum INTEGER);
+    CREATE TABLE auth_user(name TEXT PRIMARY KEY NOT NULL, user BLOB NOT NULL, sum INTEGER);
+    CREATE TABLE auth_role(name TEXT PRIMARY KEY NOT NULL, role BLOB NOT NULL, sum INTEGER);
+    CREATE TABLE limits(name TEXT PRIMARY KEY NOT NULL, value BLOB NOT NULL, sum INTEGER);
+    CREATE TABLE v2_node(path TEXT PRIMARY KEY NOT NULL, node BLOB NOT NULL, sum INTEGER) WITHOUT ROWID;
+    CREATE TABLE v2_event(idx INTEGER PRIMARY KEY, event BLOB NOT NULL, sum INTEGER);
+    CREATE TABLE history_file(number INTEGER PRIMARY KEY, entry BLOB NOT NULL, sum INTEGER);
 ";
 
 fn connect(path: &Path, flags: OpenFlags) -> rusqlite::Result<Connection> {
@@ -60,13 +60,13 @@ fn connect(path: &Path, flags: OpenFlags) -> rusqlite::Result<Connection> {
     let connection = Connection::open_with_flags_and_vfs(path, flags, FILE_SYSTEM)?;
     connection.busy_timeout(BUSY_TIMEOUT)?;
     connection.set_prepared_statement_cache_capacity(STATEMENTS_MAX);
-    // Merged writes rely on both: SQLite must close no file in a transaction, and read only with `pread`.
     connection.pragma_update(None, "temp_store", "memory")?;
+    // Only `pread` can report a failed read as an error.
     connection.pragma_update(None, "mmap_size", 0)?;
     Ok(connection)
 }
 
-/// Makes a database file with empty tables. Nothing is synced until the caller does so.
+/// Makes a database file with empty tables, and begins a transaction. Nothing is synced until the caller does so.
 pub(crate) fn create(path: &Path) -> rusqlite::Result<Tables> {
     // SQLite would create the file for all users to read, and gives the write-ahead file the same mode. If this fails,
     // so does SQLite, and reports the cause.
@@ -75,40 +75,45 @@ pub(crate) fn create(path: &Path) -> rusqlite::Result<Tables> {
         connect(path, OpenFlags::SQLITE_OPEN_READ_WRITE | OpenFlags::SQLITE_OPEN_CREATE)?;
     // These three settings must be in the file before the first table is created.
     connection.pragma_update(None, "page_size", 4096)?;
-    connection.pragma_update(None, "auto_vacuum", "incremental")?;
+    connection.pragma_update(None, "auto_vacuum", "full")?;
     connection.pragma_update(None, "application_id", APPLICATION_ID)?;
     connection.pragma_update(None, "journal_mode", "memory")?;
     connection.pragma_update(None, "synchronous", "off")?;
     connection.pragma_update(None, "cache_size", -WRITER_CACHE_KIB)?;
-    for tables in [TABLES, rows::VERSIONS, rows::TAILS, rows::VIEW, summaries::TABLE] {
-        connection.execute_batch(tables)?;
-    }
-    connection.execute_batch(AUTH_TABLES)?;
-    format::raise(&connection)?;
-    let tables = Tables::new(connection, Baseline::default());
-    tables.begin()?;
-    tables.commit()?;
-    Ok(tables)
+    connection.pragma_update(None, "user_version", FORMAT_CURRENT)?;
+    connection.execute_batch("BEGIN IMMEDIATE")?;
+    connection.execute_batch(TABLES)?;
+    Ok(Tables::new(connection))
 }
 
-/// Opens the connection that writes.
+/// The format of the database.
+///
+/// # Errors
+/// When the file is not ours, damaged or newer.
+pub(crate) fn check_format(connection: &Connection, path: &Path) -> Result<i64, BackendError> {
+    let at = |error: rusqlite::Error| BackendError::sqlite_read("opening", path, &error);
+    let pragma = |name: &str| connection.pragma_query_value(None, name, |row| row.get::<_, i64>(0));
+    if pragma("application_id").map_err(at)? != APPLICATION_ID {
+        return Err(BackendError::corrupt(path, "it is not a Quorate database"));
+    }
+    match pragma("user_version").map_err(at)? {
+        version @ FORMAT_OLDEST..=FORMAT_CURRENT => Ok(version),
+        version @ ..FORMAT_OLDEST => {
+            Err(BackendError::corrupt(path, format!("unknown database format {version}")))
+        }
+        version => Err(BackendError::Version { path: path.to_owned(), version }),
+    }
+}
+
+/// Opens the connection that writes, to a database of the current format.
 ///
 /// # Errors
 /// When the file is not ours, damaged or newer.
 pub(crate) fn open_writer(path: &Path) -> Result<Connection, BackendError> {
     let at = |error: rusqlite::Error| BackendError::sqlite_read("opening", path, &error);
     let connection = connect(path, OpenFlags::SQLITE_OPEN_READ_WRITE).map_err(at)?;
-    let pragma = |name: &str| connection.pragma_query_value(None, name, |row| row.get::<_, i64>(0));
-    if pragma("application_id").map_err(at)? != APPLICATION_ID {
-        let reason = "it is not a Quorate database".to_owned();
-        return Err(BackendError::Corrupt { path: path.to_owned(), reason });
-    }
-    let version = pragma("user_version").map_err(at)?;
-    if version < FORMAT_OLDEST {
-        return Err(BackendError::corrupt(path, format!("unknown database format {version}")));
-    }
-    if version > FORMAT_CURRENT {
-        return Err(BackendError::Version { path: path.to_owned(), version });
+    if check_format(&connection, path)? != FORMAT_CURRENT {
+        return Err(BackendError::corrupt(path, "its WAL file belongs to another database"));
     }
     connection.pragma_update(None, "journal_mode", "wal").map_err(at)?;
     // Commits are not fsynced individually. The writer fsyncs the write-ahead file itself before it reports
@@ -119,7 +124,6 @@ pub(crate) fn open_writer(path: &Path) -> Result<Connection, BackendError> {
     connection.pragma_update(None, "cache_size", -WRITER_CACHE_KIB).map_err(at)?;
     // A write to a damaged page could spread the damage.
     connection.pragma_update(None, "cell_size_check", true).map_err(at)?;
-    connection.execute_batch(AUTH_TABLES).map_err(at)?;
     Ok(connection)
 }
 
@@ -129,5 +133,15 @@ pub(crate) fn open_reader(path: &Path) -> Result<Connection, BackendError> {
     let connection = connect(path, OpenFlags::SQLITE_OPEN_READ_WRITE).map_err(at)?;
     connection.pragma_update(None, "query_only", true).map_err(at)?;
     connection.pragma_update(None, "cache_size", -READER_CACHE_KIB).map_err(at)?;
+    Ok(connection)
+}
+
+/// As [`open_reader`], for a database that no process uses and whose files must stay as they are.
+pub(crate) fn open_unchanged(path: &Path, has_wal: bool) -> Result<Connection, BackendError> {
+    let connection = open_reader(path)?;
+    // A normal close would checkpoint an existing write-ahead file, and deletes one that this reader has created.
+    connection
+        .set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, has_wal)
+        .map_err(|error| BackendError::sqlite_read("opening", path, &error))?;
     Ok(connection)
 }

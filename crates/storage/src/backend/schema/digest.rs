@@ -2,16 +2,11 @@
 //!
 //! Row checksums cannot show that a row is gone, and one flipped bit in a page header hides rows without any error
 //! from SQLite. So every reader of a whole table compares what it read with the table's digest.
-//!
-//! A trigger blanks the digests at every other write to `meta`, so a database that a release without digests wrote last
-//! does not look damaged. The trigger and the digest row are on different pages, and one without the other counts as
-//! damage.
 
 #[cfg(test)]
 mod tests;
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, OnceLock};
 
 use bytes::{Buf, BufMut};
 use rusqlite::types::ValueRef;
@@ -19,24 +14,18 @@ use rusqlite::{Connection, Row};
 use store::Revision;
 
 use super::checksum;
-use super::names::{META_DIGESTS, META_PACKED};
+use super::names::{FORMAT_CURRENT, META_DIGESTS, META_PACKED};
 use super::table::Table;
 use crate::backend::error::damaged;
 use crate::backend::sqlite::pread;
 
-/// The table of key versions. Its digest covers revisions only: a version never changes, and its checksum covers
-/// its content and its end in `tail`.
+/// The older formats' table of key versions. Its digest covers only the revisions.
 pub(crate) const VERSIONS: &str = "version";
 
 /// First byte of the stored value. A value that starts differently counts as blank.
 const FORMAT: u8 = 1;
 
-const TRIGGER: &str = "
-    CREATE TRIGGER IF NOT EXISTS digests_outdated AFTER INSERT ON meta
-    WHEN new.name NOT IN ('digests', 'packed_revision') BEGIN
-        UPDATE meta SET value = x'', sum = NULL WHERE name = 'digests';
-    END;
-";
+const MISSING: &str = "the table digests are missing";
 
 /// The number of rows of a table and the wrapping sum of their hashes, which does not depend on their order.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -62,10 +51,6 @@ impl Digest {
         self.add(hash(revision));
     }
 
-    pub fn remove_version(&mut self, revision: Revision) {
-        self.remove(hash(revision));
-    }
-
     fn add(&mut self, hash: u64) {
         (self.rows, self.sum) = (self.rows.wrapping_add(1), self.sum.wrapping_add(hash));
     }
@@ -87,13 +72,10 @@ fn hash(revision: Revision) -> u64 {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Digests {
     tables: BTreeMap<String, Digest>,
-    /// Whether the digests were read from the database, which therefore has the trigger.
-    pub(super) are_stored: bool,
 }
 
 impl Digests {
-    /// Whether a row counts towards the digest of its table. `packed_revision` is the progress of the migration,
-    /// and no data.
+    /// Whether a row counts towards the digest of its table. `packed_revision` of the older formats is no data.
     pub fn covers(table: Table, key: ValueRef<'_>) -> bool {
         table.name != Table::META.name || (key != META_DIGESTS.into() && key != META_PACKED.into())
     }
@@ -109,8 +91,30 @@ impl Digests {
         self.tables.get(table).copied().unwrap_or_default()
     }
 
-    /// Reads the stored digests and checks `meta` against them. `None` if they are missing or blank.
-    pub fn stored(connection: &Connection) -> rusqlite::Result<Option<Self>> {
+    /// Reads the stored digests and checks `meta` against them.
+    pub fn stored(connection: &Connection) -> rusqlite::Result<Self> {
+        Self::read(connection)?.flatten().ok_or_else(|| damaged(0, MISSING))
+    }
+
+    /// As [`Self::stored`], for any format. `None` if a release without digests wrote last.
+    ///
+    /// The older formats have a trigger that then blanks the digests. The trigger and the digest row are on different pages,
+    /// and one without the other is damage.
+    pub fn of_any_format(connection: &Connection) -> rusqlite::Result<Option<Self>> {
+        let format: i64 = connection.pragma_query_value(None, "user_version", |row| row.get(0))?;
+        if format >= FORMAT_CURRENT {
+            return Self::stored(connection).map(Some);
+        }
+        let row = Self::read(connection)?;
+        let trigger = "SELECT 1 FROM sqlite_schema WHERE name = 'digests_outdated'";
+        if connection.prepare(trigger)?.exists([])? != row.is_some() {
+            return Err(damaged(0, MISSING));
+        }
+        Ok(row.flatten())
+    }
+
+    /// `None` without the row; `Some(None)` if it is blank.
+    fn read(connection: &Connection) -> rusqlite::Result<Option<Option<Self>>> {
         let (mut found, mut row) = (Self::default(), None);
         Table::META.each(connection, &mut found, |meta| {
             if meta.get_ref(0)? == META_DIGESTS.into() {
@@ -118,38 +122,14 @@ impl Digests {
             }
             Ok(())
         })?;
-        let trigger = "SELECT 1 FROM sqlite_schema WHERE name = 'digests_outdated'";
-        if connection.prepare_cached(trigger)?.exists([])? != row.is_some() {
-            return Err(damaged(0, "the table digests or their trigger are missing"));
-        }
-        let stored = row.flatten();
-        stored.iter().try_for_each(|stored| stored.check(Table::META.name, &found))?;
-        Ok(stored)
+        row.iter().flatten().try_for_each(|stored| stored.check(Table::META.name, &found))?;
+        Ok(row)
     }
 
-    /// Writes the digests. Must be the last write of a transaction, because other writes to `meta` blank them.
+    /// Writes the digests. Must be the last write of a transaction.
     pub(super) fn store(&self, connection: &Connection) -> rusqlite::Result<()> {
-        if !self.are_stored {
-            connection.execute_batch(TRIGGER)?;
-        }
         let value = self.encode();
         replace(connection, Table::META, META_DIGESTS.into(), value[..].into()).map(drop)
-    }
-
-    /// Computes the digests from the rows. Reads the whole database.
-    pub fn scan(connection: &Connection) -> rusqlite::Result<Self> {
-        let mut found = Self::default();
-        for table in Table::ALL {
-            if connection.table_exists(None, table.name)? {
-                table.each(connection, &mut found, |_| Ok(()))?;
-            }
-        }
-        let mut statement = connection.prepare("SELECT main, sub FROM rev")?;
-        let (mut rows, versions) = (statement.query([])?, found.of_mut(VERSIONS));
-        while let Some(row) = rows.next()? {
-            versions.add_version(Revision::new(row.get(0)?, row.get(1)?));
-        }
-        Ok(found)
     }
 
     /// Fails unless `found` has the same digest for `table`.
@@ -165,9 +145,9 @@ impl Digests {
         Err(damaged(0, &reason))
     }
 
-    /// Fails unless `found` has the same digests for all tables. `meta` is checked by [`Self::stored`].
+    /// Fails unless `found` has the same digests for [`Table::ALL`]. `meta` is checked by [`Self::stored`].
     pub fn check_all(&self, found: &Self) -> rusqlite::Result<()> {
-        let tables = Table::ALL.iter().map(|table| table.name).chain([VERSIONS]);
+        let tables = Table::ALL.iter().map(|table| table.name);
         tables.filter(|name| *name != Table::META.name).try_for_each(|name| self.check(name, found))
     }
 
@@ -196,7 +176,7 @@ impl Digests {
             let entry = take_entry(&mut rest);
             tables.extend([entry.ok_or_else(|| damaged(1, "the table digests are malformed"))?]);
         }
-        Ok(Some(Self { tables, are_stored: true }))
+        Ok(Some(Self { tables }))
     }
 }
 
@@ -244,32 +224,6 @@ fn take_entry(bytes: &mut &[u8]) -> Option<(String, Digest)> {
     let digest = Digest { rows: rest.try_get_u64_le().ok()?, sum: rest.try_get_u64_le().ok()? };
     *bytes = rest;
     Some((std::str::from_utf8(name).ok()?.to_owned(), digest))
-}
-
-/// The digests of a database that has none stored, as this process first read it. They hold until the
-/// first commit, which stores them. Shared by all connections to one file.
-#[derive(Clone, Default)]
-pub(crate) struct Baseline(Arc<OnceLock<Digests>>);
-
-impl Baseline {
-    /// The digests that the open transaction of `connection` must find, if they are known without a scan.
-    pub fn known(&self, connection: &Connection) -> rusqlite::Result<Option<Digests>> {
-        Ok(Digests::stored(connection)?.or_else(|| self.0.get().cloned()))
-    }
-
-    /// Like [`Self::known`], but checks and scans the whole database if the digests are not known.
-    pub fn expected(&self, connection: &Connection) -> rusqlite::Result<Digests> {
-        if let Some(known) = self.known(connection)? {
-            return Ok(known);
-        }
-        check_pages(connection)?;
-        Digests::scan(connection).map(|found| self.set(found))
-    }
-
-    /// Records what a full read of a database without digests found. The first call wins.
-    pub fn set(&self, found: Digests) -> Digests {
-        self.0.get_or_init(|| found).clone()
-    }
 }
 
 /// Has SQLite account for every byte of every page. This finds hidden rows without digests, but costs about as much

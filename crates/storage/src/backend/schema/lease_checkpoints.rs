@@ -1,7 +1,6 @@
 //! Lease checkpoints: the lease clock in `meta`, and the table `lease_deadline`.
 //!
-//! Deadlines are valid only while there is a clock. A database without digests may have renewals that cleared no
-//! deadline, so its clock is not valid.
+//! Deadlines are valid only while there is a clock.
 
 use rusqlite::Connection;
 use rusqlite::types::ValueRef::Integer;
@@ -13,18 +12,12 @@ use super::names::META_LEASE_CLOCK;
 use super::table::Table;
 use super::tables::Tables;
 
-/// Made with the first checkpoint, so that opening an older database needs no disk space.
-const CREATE: &str = "CREATE TABLE IF NOT EXISTS lease_deadline(
-    id INTEGER PRIMARY KEY, deadline_ms INTEGER NOT NULL, sum INTEGER
-)";
-
 /// The stored clock: milliseconds (8, little endian), confirmed (1).
 pub(crate) type StoredClock = [u8; 9];
 
 pub(crate) fn write(tables: &Tables, change: CheckpointChange) -> rusqlite::Result<()> {
     match change {
         CheckpointChange::Discarded => {
-            tables.execute_batch(CREATE)?;
             let (select, delete) = ("SELECT * FROM lease_deadline", "DELETE FROM lease_deadline");
             tables.remove_where(Table::LEASE_DEADLINE, select, delete, &[])?;
             remove_meta(tables, META_LEASE_CLOCK)
@@ -46,7 +39,6 @@ pub(crate) fn write(tables: &Tables, change: CheckpointChange) -> rusqlite::Resu
 
 /// Stores the clock of a snapshot, before its deadlines.
 pub(crate) fn receive_clock(tables: &Tables, stored: StoredClock) -> rusqlite::Result<()> {
-    tables.execute_batch(CREATE)?;
     set_meta(tables, META_LEASE_CLOCK, stored)
 }
 
@@ -54,16 +46,8 @@ pub(crate) fn insert_deadline(tables: &Tables, id: i64, deadline_ms: i64) -> rus
     tables.put(Table::LEASE_DEADLINE, Integer(id), Integer(deadline_ms))
 }
 
-pub(crate) fn has_table(connection: &Connection) -> rusqlite::Result<bool> {
-    connection.table_exists(None, Table::LEASE_DEADLINE.name)
-}
-
-/// The stored clock, if there is a valid one.
 pub(crate) fn stored_clock(connection: &Connection) -> rusqlite::Result<Option<StoredClock>> {
-    match meta(connection, META_LEASE_CLOCK)? {
-        Some(clock) if Digests::stored(connection)?.is_some() => Ok(Some(clock)),
-        _ => Ok(None),
-    }
+    meta(connection, META_LEASE_CLOCK)
 }
 
 pub(crate) fn load(
@@ -75,14 +59,12 @@ pub(crate) fn load(
         is_confirmed: is_confirmed != 0,
     });
     let mut loaded = LeaseCheckpoints { clock, ..Default::default() };
-    if has_table(connection)? {
-        digest::check_structure(connection, Table::LEASE_DEADLINE)?;
-        Table::LEASE_DEADLINE.each(connection, found, |row| {
-            let deadline = (LeaseId(row.get(0)?), row.get::<_, i64>(1)?.cast_unsigned());
-            loaded.deadlines_ms.extend(clock.map(|_| deadline));
-            Ok(())
-        })?;
-    }
+    digest::check_structure(connection, Table::LEASE_DEADLINE)?;
+    Table::LEASE_DEADLINE.each(connection, found, |row| {
+        let deadline = (LeaseId(row.get(0)?), row.get::<_, i64>(1)?.cast_unsigned());
+        loaded.deadlines_ms.extend(clock.map(|_| deadline));
+        Ok(())
+    })?;
     Ok(loaded)
 }
 
@@ -93,7 +75,6 @@ mod tests {
 
     use super::*;
     use crate::Backend;
-    use crate::backend::files;
     use crate::backend::tests::{batch, directory, flush, open};
 
     const CLOCK: LeaseClock = LeaseClock { now_ms: 77, is_confirmed: true };
@@ -149,21 +130,5 @@ mod tests {
         let backend = open(&place);
         assert_eq!(loaded(&backend), expected);
         assert_eq!(through_snapshot(&backend), expected);
-    }
-
-    #[test]
-    fn checkpoints_do_not_survive_a_write_by_an_earlier_release() {
-        let (place, _) = written();
-        let earlier = "REPLACE INTO meta SELECT * FROM meta WHERE name = 'position'";
-        Connection::open(files::state_path(place.path(), 1))
-            .unwrap()
-            .execute_batch(earlier)
-            .unwrap();
-        let backend = open(&place);
-        assert_eq!(loaded(&backend), LeaseCheckpoints::default());
-        backend.enqueue(batch(2, Vec::new()));
-        flush(&backend);
-        assert_eq!(loaded(&backend), LeaseCheckpoints::default());
-        assert_eq!(through_snapshot(&backend), LeaseCheckpoints::default());
     }
 }

@@ -5,20 +5,9 @@ use rusqlite::Connection;
 use store::Loader;
 
 use super::digest::{self, Digests};
-use super::names::FORMAT_WITH_LIMITS;
 use super::table::Table;
 use super::tables::Tables;
 use crate::backend::error::damaged;
-
-pub(super) const TABLE: &str =
-    "CREATE TABLE limits(name TEXT PRIMARY KEY NOT NULL, value BLOB NOT NULL, sum INTEGER)";
-
-/// Whether the table exists. An old database lacks it until its first write.
-pub(crate) fn is_there(connection: &Connection) -> rusqlite::Result<bool> {
-    let version: i64 =
-        connection.prepare_cached("PRAGMA user_version")?.query_row([], |row| row.get(0))?;
-    Ok(version >= FORMAT_WITH_LIMITS)
-}
 
 /// Sets or removes a limit.
 pub(crate) fn write(tables: &Tables, limit: &Limit) -> rusqlite::Result<()> {
@@ -39,9 +28,6 @@ pub(crate) fn load(
     loader: &mut Loader,
     found: &mut Digests,
 ) -> rusqlite::Result<()> {
-    if !is_there(connection)? {
-        return Ok(());
-    }
     digest::check_structure(connection, Table::LIMIT)?;
     Table::LIMIT.each(connection, found, |row| {
         let stored = limit(row.get_ref(1)?.as_blob()?);

@@ -4,18 +4,14 @@ use store::RowKind;
 
 use crate::backend::error::damaged;
 
-/// The lowest `user_version`. A database is raised to [`FORMAT_CURRENT`] before its first write.
+/// The lowest `user_version`. A start converts every format below [`FORMAT_CURRENT`].
 pub(super) const FORMAT_OLDEST: i64 = 1;
-/// The first `user_version` with the tables of v2 keys.
-pub(super) const FORMAT_WITH_V2: i64 = 2;
-/// The first `user_version` with the table of limits.
-pub(super) const FORMAT_WITH_LIMITS: i64 = 3;
-/// The `user_version` that this release writes, and the first whose long records may be compressed.
-pub(super) const FORMAT_CURRENT: i64 = 4;
+/// The `user_version` that this release writes, and the first whose history is in files.
+pub(crate) const FORMAT_CURRENT: i64 = 5;
 
-/// Values of `rev.kind`.
-pub(crate) const KIND_PUT: i64 = 1;
-pub(crate) const KIND_DELETE: i64 = 2;
+/// The kinds of rows in a snapshot, and in the older formats.
+const KIND_PUT: i64 = 1;
+const KIND_DELETE: i64 = 2;
 
 /// Names in `meta`.
 pub(crate) const META_POSITION: &str = "position";
@@ -27,13 +23,15 @@ pub(crate) const META_DOWNGRADE: &str = "downgrade_target";
 pub(crate) const META_AUTH_ENABLED: &str = "auth_enabled";
 pub(crate) const META_AUTH_REVISION: &str = "auth_revision";
 /// See [`super::lease_checkpoints`].
-pub(super) const META_LEASE_CLOCK: &str = "lease_clock";
+pub(crate) const META_LEASE_CLOCK: &str = "lease_clock";
 /// See [`super::digest`].
 pub(super) const META_DIGESTS: &str = "digests";
-/// Rows after this main revision may lack a checksum; absent when none is.
+/// See [`super::catalogue`].
+pub(super) const META_CATALOGUE: &str = "catalogue_sequence";
+/// Only in older formats.
 pub(super) const META_PACKED: &str = "packed_revision";
 
-pub(super) fn kind_number(kind: RowKind) -> i64 {
+pub(crate) fn kind_number(kind: RowKind) -> i64 {
     match kind {
         RowKind::Put => KIND_PUT,
         RowKind::Delete => KIND_DELETE,

@@ -4,8 +4,6 @@
 #[derive(Clone, Copy)]
 pub(crate) struct Table {
     pub name: &'static str,
-    /// The first column.
-    pub key: &'static str,
     /// 2 when the value is part of the primary key.
     pub(super) key_columns: usize,
     pub(super) select_all: &'static str,
@@ -21,7 +19,6 @@ macro_rules! table {
     ($name:literal, $key:literal, $key_columns:literal, $and:literal) => {
         Table {
             name: $name,
-            key: $key,
             key_columns: $key_columns,
             select_all: concat!("SELECT * FROM ", $name, " ORDER BY ", $key),
             select: concat!("SELECT * FROM ", $name, " WHERE ", $key, " = ?", $and),
@@ -42,8 +39,10 @@ impl Table {
     pub const LIMIT: Self = table!("limits", "name");
     pub const V2_NODE: Self = table!("v2_node", "path");
     pub const V2_EVENT: Self = table!("v2_event", "idx");
+    pub const HISTORY_FILE: Self = table!("history_file", "number");
 
-    /// A table listed here must be read in full by the load and by snapshots: both compare its digest.
+    /// The tables of the replicated state. A table listed here must be read in full by the load and by snapshots: both
+    /// compare its digest.
     pub const ALL: &[Self] = &[
         Self::META,
         Self::LEASE,

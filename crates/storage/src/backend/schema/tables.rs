@@ -7,34 +7,27 @@ use rusqlite::types::ValueRef;
 use rusqlite::{Connection, params_from_iter};
 
 use super::checksum;
-use super::digest::{self, Baseline, Digest, Digests};
-use super::names::META_LEASE_CLOCK;
+use super::digest::{self, Digest, Digests};
 use super::table::Table;
 use crate::backend::error::damaged;
-use crate::backend::sqlite::merge;
 
 /// The connection that writes. Rows change only between [`Self::begin`] and [`Self::commit`], and only through
-/// this type or [`super::rows`]: any other write would later be reported as damage.
+/// this type: any other write would later be reported as damage.
 pub(crate) struct Tables {
     connection: Connection,
-    baseline: Baseline,
     /// Of the open transaction. `begin` reads them from the database, so a rollback needs no undoing here.
     digests: RefCell<Digests>,
 }
 
 impl Tables {
-    pub fn new(connection: Connection, baseline: Baseline) -> Self {
-        Self { connection, baseline, digests: RefCell::default() }
+    pub fn new(connection: Connection) -> Self {
+        Self { connection, digests: RefCell::default() }
     }
 
     /// Starts a transaction.
     pub fn begin(&self) -> rusqlite::Result<()> {
         self.execute_batch("BEGIN IMMEDIATE")?;
-        self.digests.replace(self.baseline.expected(self)?);
-        if !self.digests.borrow().are_stored {
-            // A release without digests wrote last, and may have applied renewals without clearing their checkpoints.
-            self.remove(Table::META, &[META_LEASE_CLOCK.into()])?;
-        }
+        self.digests.replace(Digests::stored(self)?);
         Ok(())
     }
 
@@ -98,7 +91,7 @@ impl Tables {
         Ok(count)
     }
 
-    pub(super) fn update_digest(&self, table: &str, update: impl FnOnce(&mut Digest)) {
+    pub fn update_digest(&self, table: &str, update: impl FnOnce(&mut Digest)) {
         update(self.digests.borrow_mut().of_mut(table));
     }
 
@@ -120,12 +113,4 @@ impl DerefMut for Tables {
     fn deref_mut(&mut self) -> &mut Connection {
         &mut self.connection
     }
-}
-
-/// Commits a transaction of a database from [`super::create`], which no other connection reads, with few large writes.
-///
-/// # Errors
-/// If a write fails. SQLite has not rolled back then, so the file must be discarded.
-pub(crate) fn commit_merged(tables: &Tables) -> rusqlite::Result<()> {
-    merge::new_database(|| tables.commit())
 }

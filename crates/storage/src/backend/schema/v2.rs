@@ -12,22 +12,9 @@ use store::Loader;
 use store::v2::{Applied, Event, Index, Malformed, Node, Path, Tree};
 
 use super::digest::Digests;
-use super::names::FORMAT_WITH_V2;
 use super::table::Table;
 use super::tables::Tables;
 use crate::backend::error::damaged;
-
-pub(super) const TABLES: &str = "
-    CREATE TABLE v2_node(path TEXT PRIMARY KEY NOT NULL, node BLOB NOT NULL, sum INTEGER) WITHOUT ROWID;
-    CREATE TABLE v2_event(idx INTEGER PRIMARY KEY, event BLOB NOT NULL, sum INTEGER);
-";
-
-/// Whether the v2 tables exist. An old database lacks them until its first write.
-pub(crate) fn is_there(connection: &Connection) -> rusqlite::Result<bool> {
-    let version: i64 =
-        connection.prepare_cached("PRAGMA user_version")?.query_row([], |row| row.get(0))?;
-    Ok(version >= FORMAT_WITH_V2)
-}
 
 /// A transaction's changes to the v2 tree. They are written at its end: each node once and in table order, and only
 /// the events that the history still keeps.
@@ -79,7 +66,8 @@ impl Changes {
 
 /// The index of the last write.
 pub(crate) fn index(connection: &Connection) -> rusqlite::Result<Index> {
-    if !is_there(connection)? {
+    // A stopped member's database may have format 1.
+    if !connection.table_exists(None, Table::V2_EVENT.name)? {
         return Ok(Index(0));
     }
     let last_event = "SELECT coalesce(max(idx), 0) FROM v2_event";
@@ -129,9 +117,6 @@ pub(crate) fn load(
     loader: &mut Loader,
     found: &mut Digests,
 ) -> rusqlite::Result<()> {
-    if !is_there(connection)? {
-        return Ok(());
-    }
     let malformed = |error: Malformed| damaged(1, &error.to_string());
     Table::V2_NODE.each(connection, found, |row| {
         loader.v2_node(row.get_ref(0)?.as_str()?, row.get_ref(1)?.as_blob()?).map_err(malformed)

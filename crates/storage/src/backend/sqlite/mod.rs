@@ -1,16 +1,13 @@
-//! Wrappers of SQLite's system calls: the member's only unsafe code.
+//! A wrapper of SQLite's `pread`: the member's only unsafe code.
 
-pub(crate) mod merge;
 pub(crate) mod pread;
-mod pwrite;
-mod read_ahead;
 mod system_calls;
 
 use std::sync::OnceLock;
 
 use thiserror::Error;
 
-/// The release of SQLite with which the wrappers were checked.
+/// The release of SQLite with which the wrapper was checked.
 const CHECKED_VERSION: &str = "3.55.0";
 
 /// The program was linked with another SQLite than the bundled one.
@@ -23,7 +20,7 @@ pub struct ForeignSqlite {
     version: &'static str,
 }
 
-/// Replaces the calls for all connections of this process, once. No connection is opened without it.
+/// Replaces the call for all connections of this process, once. No connection is opened without it.
 ///
 /// # Errors
 /// If SQLite is another release, or was built to use other system calls.
@@ -32,7 +29,7 @@ pub fn prepare_sqlite() -> Result<(), ForeignSqlite> {
     static OUTCOME: OnceLock<Result<(), ForeignSqlite>> = OnceLock::new();
     *OUTCOME.get_or_init(|| {
         // SAFETY: no connection exists yet.
-        let is_wrapped = unsafe { pread::install() && pwrite::install() };
+        let is_wrapped = unsafe { pread::install() };
         check(rusqlite::version(), is_wrapped)
     })
 }
@@ -46,7 +43,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_bundled_sqlite_with_all_wrappers_is_accepted() {
+    fn only_the_bundled_sqlite_with_its_wrapper_is_accepted() {
         assert_eq!(prepare_sqlite(), Ok(()));
         assert!(check(CHECKED_VERSION, false).is_err() && check("3.40.1", true).is_err());
     }

@@ -1,4 +1,4 @@
-//! A replacement for SQLite's `pread`, which reads ahead and keeps a failed read from being taken for damage.
+//! A replacement for SQLite's `pread`, which keeps a failed read from being taken for damage.
 
 #![expect(
     unsafe_code,
@@ -9,14 +9,12 @@ use std::cell::Cell;
 use std::ffi::{c_int, c_void};
 use std::io;
 use std::mem::transmute;
-use std::os::fd::BorrowedFd;
 use std::sync::OnceLock;
 
 use rusqlite::ffi;
 use rustix::io::Errno;
 
 use super::system_calls::{SystemCall, replace, set_errno};
-use super::{merge, read_ahead};
 
 type Pread = unsafe extern "C" fn(c_int, *mut c_void, usize, i64) -> isize;
 
@@ -56,17 +54,8 @@ pub(crate) fn unless_a_read_fails<T>(
 }
 
 /// # Safety
-/// As for the C library's `pread`, and `file` must be open.
+/// As for the C library's `pread`.
 unsafe extern "C" fn pread(file: c_int, buffer: *mut c_void, bytes: usize, offset: i64) -> isize {
-    let pending =
-        merge::with_merger(|merger| merger.before_read(file, offset.cast_unsigned(), bytes as u64));
-    if let Some(Err(_)) = pending {
-        // The merger reports the cause.
-        set_errno(Errno::REMOTEIO);
-        return -1;
-    }
-    // SAFETY: SQLite keeps the file open during its read.
-    read_ahead::note_read(unsafe { BorrowedFd::borrow_raw(file) }, offset.cast_unsigned(), bytes);
     let original = ORIGINAL.get().expect("it is set before this function is installed");
     // SAFETY: the arguments are SQLite's, unchanged.
     let count = unsafe { original(file, buffer, bytes, offset) };

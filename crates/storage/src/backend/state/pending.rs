@@ -1,7 +1,6 @@
 //! Batches that are enqueued but not committed: the writer's queue, and an overlay that makes their rows readable.
 
 use std::collections::VecDeque;
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -13,8 +12,8 @@ use parking_lot::Mutex;
 use store::{Change, RowBuffer};
 
 use crate::backend::error::BackendError;
+use crate::backend::incoming::IncomingFiles;
 use crate::backend::read::generation::Generation;
-use crate::backend::read::revisions::Revisions;
 use crate::position::LogPosition;
 
 /// What one run of applied commands changed, and the position after it.
@@ -48,26 +47,18 @@ pub(crate) const COMMIT_ROWS: usize = 10_000;
 /// A transaction is due, and takes no further batch, with this many bytes of records. Raft log writes wait while the disk
 /// writes them.
 const COMMIT_BYTES: usize = 2 << 20;
-/// A transaction takes no further batch with this many rows to delete. Each may change a separate page, and raft log writes
-/// wait while the disk writes those.
-const COMMIT_REMOVALS: usize = 1_000;
 /// `enqueue` blocks when more rows than this would wait.
 const QUEUE_ROWS_MAX: usize = 4 * COMMIT_ROWS;
 /// With this many bytes waiting, heavy writes pause. It is low, so that the member with the fastest writer does not fill
 /// the queues of the others.
 const BEHIND_BYTES: usize = COMMIT_BYTES;
-/// `enqueue` blocks while more deletions than this wait. A flush or a shutdown waits for all of them, and each can take
-/// a millisecond however fast the previous ones were.
-pub(super) const QUEUE_REMOVALS_MAX: usize = 4 * COMMIT_REMOVALS;
-/// Due deletions that outlast the next new rows. More would be queued in one run, which all writes then wait for.
-const REMOVALS_SAVED_MAX: usize = COMMIT_REMOVALS;
 
 /// The size of queued batches, in rows and bytes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct BatchSize {
     pub rows: usize,
     pub bytes: usize,
-    /// How many of the rows are deletions.
+    /// How many of the rows are compacted ones to mark.
     pub removals: usize,
 }
 
@@ -114,12 +105,8 @@ impl BatchSize {
         self.removals -= other.removals;
     }
 
-    fn removals_earned(self, per_row: f64) -> f64 {
-        per_row * (self.rows - self.removals) as f64
-    }
-
     fn fills_transaction(self, batching: Batching) -> bool {
-        self.rows >= batching.rows || self.bytes >= COMMIT_BYTES || self.removals >= COMMIT_REMOVALS
+        self.rows >= batching.rows || self.bytes >= COMMIT_BYTES
     }
 }
 
@@ -127,28 +114,10 @@ impl BatchSize {
 pub(crate) struct View {
     /// Uncommitted rows that readers must already find.
     pub overlay: RowBuffer,
-    pub revisions: Revisions,
     pub generation: Arc<Generation>,
-    /// A snapshot was installed and is not loaded yet. Readers of the old state then miss rows without any damage.
-    pub awaits_load: bool,
 }
 
-impl View {
-    /// Makes the rows of a batch readable and expected, and stops expecting the rows that it removes.
-    fn extend(&mut self, batch: &Batch) {
-        for change in &batch.changes {
-            self.overlay.push(change);
-            for (revision, ..) in change.rows() {
-                self.revisions.push(revision);
-            }
-            if let Change::RowsRemoved(rows) = change {
-                self.revisions.forget_through(rows.iter().copied().max().unwrap_or_default());
-            }
-        }
-    }
-}
-
-/// The queue of the writer. Bounded by [`QUEUE_ROWS_MAX`], [`Buffer::DatabaseQueue`] and [`QUEUE_REMOVALS_MAX`].
+/// The queue of the writer. Bounded by [`QUEUE_ROWS_MAX`] and [`Buffer::DatabaseQueue`].
 #[derive(Default)]
 pub(crate) struct Queue {
     batching: Batching,
@@ -160,14 +129,10 @@ pub(crate) struct Queue {
 #[derive(Default)]
 struct State {
     batches: VecDeque<(Instant, Batch)>,
-    /// The batches that the writer is working on. It may have committed some of them.
+    /// The batches that the writer is working on. It may just have committed them.
     in_progress: Option<Arc<[Batch]>>,
     /// The size of `batches`, plus the batches that the writer has taken but not committed.
     waiting: BatchSize,
-    /// Rises with new rows, and falls with queued deletions.
-    removals_due: f64,
-    /// Deletions that each new row makes due, as of the last commit.
-    removals_per_row: f64,
     /// With the number of batches that were queued before each.
     orders: VecDeque<(u64, WriterRequest)>,
     /// Callbacks that wait for a sync of the committed transactions.
@@ -190,10 +155,10 @@ pub type FlushDone = Box<dyn FnOnce(Result<Option<LogPosition>, BackendError>) +
 pub(crate) enum WriterRequest {
     /// Commit and sync.
     Flush(FlushDone),
-    /// Return all free pages to the file system.
+    /// Return the space of all compacted rows to the file system.
     Shrink(FlushDone),
     /// Make a received database the active one.
-    Install(Box<Received>, Box<dyn FnOnce(Result<(), BackendError>) + Send>),
+    Install(IncomingFiles, Box<dyn FnOnce(Result<(), BackendError>) + Send>),
 }
 
 impl WriterRequest {
@@ -203,13 +168,6 @@ impl WriterRequest {
             Self::Install(_, done) => done(Err(error)),
         }
     }
-}
-
-/// A complete database, closed and synced, that is ready to be activated.
-pub(crate) struct Received {
-    pub path: PathBuf,
-    pub position: Option<LogPosition>,
-    pub membership: Option<Bytes>,
 }
 
 /// What the writer does next.
@@ -239,14 +197,16 @@ impl Queue {
         while !state.closed && state.is_full(weight) {
             self.drained.wait(&mut state);
         }
-        view.write().extend(&batch);
+        let mut view = view.write();
+        batch.changes.iter().for_each(|change| view.overlay.push(change));
+        drop(view);
         if state.closed {
             return;
         }
-        state.count(weight);
+        state.waiting.add(weight);
         state.pushed += 1;
         state.batches.push_back((Instant::now(), batch));
-        let wake = state.batches.len() == 1 || state.is_due(self.batching);
+        let wake = state.batches.len() == 1 || state.waiting.fills_transaction(self.batching);
         drop(state);
         if wake {
             self.filled.notify_one();
@@ -320,7 +280,9 @@ impl Queue {
                 return Work::WriterRequest(order);
             }
             let deadline = state.batches.front().map(|(since, _)| *since + self.batching.delay);
-            let urgent = state.closing || !state.orders.is_empty() || state.is_due(self.batching);
+            let urgent = state.closing
+                || !state.orders.is_empty()
+                || state.waiting.fills_transaction(self.batching);
             match deadline {
                 Some(deadline) if urgent || Instant::now() >= deadline => {
                     let batches: Arc<[Batch]> = state.take_batches(self.batching).into();
@@ -337,18 +299,13 @@ impl Queue {
         }
     }
 
-    /// Records that taken batches were committed, and wakes blocked callers.
-    pub fn committed(&self, weight: BatchSize, removals_per_row: f64) {
+    /// Records that the batches of the last [`Work::Commit`] were committed, and wakes blocked callers.
+    pub fn committed(&self, weight: BatchSize) {
         let mut state = self.state.lock();
         state.waiting.remove(weight);
-        state.removals_per_row = removals_per_row;
+        state.in_progress = None;
         drop(state);
         self.drained.notify_all();
-    }
-
-    /// Records that all batches of the last [`Work::Commit`] were committed.
-    pub fn finish_commit(&self) {
-        self.state.lock().in_progress = None;
     }
 
     /// Every batch that is not committed, in order, possibly after some that are.
@@ -398,43 +355,15 @@ impl Queue {
     pub fn waiting(&self) -> BatchSize {
         self.state.lock().waiting
     }
-
-    /// How many deletions may be queued now. Beyond `paced` waiting ones, only those that new rows have made due.
-    pub fn removals_max(&self, paced: usize) -> usize {
-        self.state.lock().removals_max(paced)
-    }
 }
 
 impl State {
-    fn count(&mut self, more: BatchSize) {
-        self.waiting.add(more);
-        let earned = more.removals_earned(self.removals_per_row);
-        let due = if more.rows > more.removals {
-            self.removals_due.min(REMOVALS_SAVED_MAX as f64) + earned
-        } else {
-            (self.removals_due - more.removals as f64).max(0.0)
-        };
-        self.removals_due = due.min(self.waiting.removals_earned(self.removals_per_row));
-    }
-
-    /// Due deletions share the queue with the new rows, so a writer that cannot do both slows the clients down.
-    fn removals_max(&self, paced: usize) -> usize {
-        let due = (self.removals_due as usize).min(QUEUE_REMOVALS_MAX);
-        due.max(if self.waiting.removals < paced { paced } else { 0 })
-    }
-
     /// A batch longer than the bound passes when nothing else waits.
     fn is_full(&self, more: BatchSize) -> bool {
         let rows = self.waiting.rows;
         let bytes = self.waiting.bytes;
         (rows > 0 && rows + more.rows > QUEUE_ROWS_MAX)
             || (bytes > 0 && bytes + more.bytes > Buffer::DatabaseQueue.bytes())
-            || self.waiting.removals > QUEUE_REMOVALS_MAX
-    }
-
-    /// Deletions are due at once, because compaction waits for them before its next step.
-    fn is_due(&self, batching: Batching) -> bool {
-        self.waiting.removals > 0 || self.waiting.fills_transaction(batching)
     }
 
     /// The next order, once everything queued before it was taken. What is queued after it does
@@ -467,58 +396,4 @@ pub(crate) fn weight_of(batches: &[Batch]) -> BatchSize {
     let mut weight = BatchSize::default();
     batches.iter().for_each(|batch| weight.add(BatchSize::of(batch)));
     weight
-}
-
-#[cfg(test)]
-mod tests {
-    use store::Revision;
-
-    use super::*;
-
-    const SLOW: usize = 32;
-
-    #[test]
-    fn due_deletions_outnumber_new_rows_and_fill_the_queue() {
-        let mut state = State { removals_per_row: 2.0, ..State::default() };
-        let writes = BatchSize { rows: 100, bytes: 100 << 10, removals: 0 };
-        while !state.is_full(writes) {
-            state.count(writes);
-            let removals = state.removals_max(SLOW);
-            state.count(BatchSize { rows: removals, bytes: 0, removals });
-            assert_eq!((removals, state.removals_max(SLOW)), (200, 0));
-        }
-        assert_eq!(state.waiting.removals, QUEUE_REMOVALS_MAX + 200);
-    }
-
-    #[test]
-    fn few_deletions_are_due_after_a_commit_with_slow_ones() {
-        let queue = Queue::default();
-        queue.committed(BatchSize::default(), 0.25);
-        for _ in 0..1_000 {
-            queue.state.lock().count(BatchSize { rows: 1, ..BatchSize::default() });
-        }
-        assert_eq!(queue.removals_max(SLOW), 250);
-    }
-
-    #[test]
-    fn earlier_rows_cause_no_burst_of_deletions() {
-        let mut state = State { removals_per_row: 2.0, ..State::default() };
-        let writes = |rows| BatchSize { rows, ..BatchSize::default() };
-        state.count(writes(COMMIT_ROWS));
-        assert_eq!(state.removals_max(SLOW), QUEUE_REMOVALS_MAX);
-        state.count(writes(1));
-        assert_eq!(state.removals_max(SLOW), REMOVALS_SAVED_MAX + 2);
-        state.waiting.remove(writes(COMMIT_ROWS));
-        state.count(writes(1));
-        assert_eq!(state.removals_max(SLOW), 32);
-    }
-
-    #[test]
-    fn queued_compaction_steps_are_committed_one_by_one() {
-        let changes = vec![Change::RowsRemoved(vec![Revision::default(); COMMIT_REMOVALS])];
-        let step = Batch { position: LogPosition::default(), membership: None, changes };
-        let mut state =
-            State { batches: vec![(Instant::now(), step); 3].into(), ..State::default() };
-        assert_eq!(state.take_batches(Batching::default()).len(), 1);
-    }
 }

@@ -7,11 +7,9 @@ use std::sync::{Arc, Weak};
 use bytes::Bytes;
 use parking_lot::{Mutex, RwLock};
 
-use super::hold_registry::Holds;
 use super::options::{CommitObserver, FailureObserver};
 use super::pending::{Queue, View};
 use super::progress::ProgressCounters;
-use super::removal_pace::RemovalPace;
 use crate::backend::error::BackendError;
 use crate::backend::files;
 use crate::log::LowSpaceObserver;
@@ -20,10 +18,10 @@ use crate::position::LogPosition;
 /// Minimum reserved free space, in bytes. After a shortage, this much again must be free before writes resume, so
 /// that the next ones are not rejected again.
 pub(crate) const RESERVE_BYTES_MIN: u64 = 4 << 20;
-/// A deletion writes a row per key, so this fraction of the database's size is also reserved. The total is capped
-/// at `RESERVE_BYTES_MAX`.
+/// A deletion writes a row per key, and the cleaner copies a history file, so this fraction of the database's size is also
+/// reserved. The total is capped at `RESERVE_BYTES_MAX`.
 const DATABASE_DIVISOR: u64 = 8;
-const RESERVE_BYTES_MAX: u64 = 64 << 20;
+const RESERVE_BYTES_MAX: u64 = 128 << 20;
 
 /// The state of the writer.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -41,18 +39,16 @@ pub enum Health {
 pub(crate) struct Shared {
     pub view: RwLock<View>,
     pub queue: Queue,
-    pub holds: Mutex<Holds>,
-    pub removal_pace: Mutex<RemovalPace>,
     pub state: Mutex<WriterStatus>,
     pub progress: ProgressCounters,
     pub directory: PathBuf,
     pub on_fatal: Option<FailureObserver>,
     pub commit_observer: Option<CommitObserver>,
     pub on_short: Option<LowSpaceObserver>,
-    /// Pages of the database, used and free, as of the last commit.
+    /// The tables and the history files, as of the writer's last step.
     pub allocated_bytes: AtomicU64,
-    /// The part of `allocated_bytes` in free pages.
-    pub free_page_bytes: AtomicU64,
+    /// The part of `allocated_bytes` that holds compacted rows.
+    pub reclaimable_bytes: AtomicU64,
     /// Free disk space at the writer's last check.
     pub free_space_bytes: AtomicU64,
     /// Numbers the databases that are being received.
@@ -61,7 +57,7 @@ pub(crate) struct Shared {
     pub skips_values: AtomicBool,
     /// Simulates a small disk in tests.
     #[cfg(test)]
-    pub pages_max: AtomicU64,
+    pub rejects_commits: AtomicBool,
     #[cfg(test)]
     pub free_bytes: AtomicU64,
 }

@@ -12,26 +12,17 @@ use host::files::free_bytes;
 
 use super::{FULL_RETRY, Writer};
 use crate::backend::error::BackendError;
-use crate::backend::state::pending::{Batch, weight_of};
 use crate::backend::state::shared::{Health, RESERVE_BYTES_MIN};
 
-/// A transaction uses at most this fraction of the free space.
-const LOG_DIVISOR: u64 = 8;
 /// How often `on_short` is called while disk space is low.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The result of the last check of free disk space.
+#[derive(Default)]
 pub(super) struct FreeSpace {
-    free_bytes: u64,
     /// The time of the next check. Set only while disk space is low.
     pub recheck_at: Option<Instant>,
     checked_at: Option<Instant>,
-}
-
-impl Default for FreeSpace {
-    fn default() -> Self {
-        Self { free_bytes: u64::MAX, recheck_at: None, checked_at: None }
-    }
 }
 
 impl FreeSpace {
@@ -39,33 +30,15 @@ impl FreeSpace {
     pub fn is_short(&self) -> bool {
         self.recheck_at.is_some()
     }
-
-    /// How many batches go into one transaction, so that free space is checked again in time. Only one if space is
-    /// low, because the write-ahead file is truncated in between.
-    pub fn fitting(&self, batches: &[Batch]) -> usize {
-        let mut bytes_left = if self.is_short() { 0 } else { self.free_bytes / LOG_DIVISOR };
-        let fits = |batch: &&Batch| {
-            let bytes = weight_of(std::slice::from_ref(*batch)).bytes as u64;
-            let fits = bytes <= bytes_left;
-            bytes_left = bytes_left.saturating_sub(bytes);
-            fits && !self.is_short()
-        };
-        batches.iter().take_while(fits).count().max(1)
-    }
 }
 
 impl Writer {
-    /// Checks free disk space after a successful transaction. A shortage lasts while free pages are being released.
+    /// Checks free disk space after a successful transaction.
     pub(super) fn check_free_space(&mut self) {
-        self.free_space.free_bytes = self.free_bytes();
-        self.shared.free_space_bytes.store(self.free_space.free_bytes, Ordering::Relaxed);
-        let kept = self.shared.reserve_bytes();
-        let is_short = if self.free_space.is_short() {
-            self.free_space.free_bytes < kept + RESERVE_BYTES_MIN || self.housekeeping
-        } else {
-            self.free_space.free_bytes < kept
-        };
-        if is_short {
+        let free_bytes = self.free_bytes();
+        self.shared.free_space_bytes.store(free_bytes, Ordering::Relaxed);
+        let margin_bytes = if self.free_space.is_short() { RESERVE_BYTES_MIN } else { 0 };
+        if free_bytes < self.shared.reserve_bytes() + margin_bytes {
             return self.refuse_growth();
         }
         self.free_space.recheck_at = None;
@@ -96,23 +69,12 @@ impl Writer {
         }
     }
 
-    /// Frees the disk space that the database does not need, and checks again.
-    pub(super) fn reclaim_space(&mut self) -> Result<(), BackendError> {
-        if self.vacuum_step()? {
-            // Release the remaining pages between commits, as after a deletion, then try this again.
-            self.housekeeping = true;
-            return Ok(());
+    /// While disk space is low: truncates the write-ahead file, and checks again.
+    pub(super) fn recheck_free_space_if_due(&mut self) -> Result<(), BackendError> {
+        if self.free_space.recheck_at.is_some_and(|at| at <= Instant::now()) {
+            self.shorten_log()?;
+            self.check_free_space();
         }
-        self.shorten_log()?;
-        self.check_free_space();
         Ok(())
-    }
-
-    /// Checkpoints and truncates the write-ahead file. If the database cannot grow, the remaining pages stay there.
-    pub(super) fn shorten_log(&mut self) -> Result<(), BackendError> {
-        match self.end_write_ahead_file() {
-            Err(BackendError::DiskFull { .. }) => Ok(()),
-            outcome => outcome,
-        }
     }
 }

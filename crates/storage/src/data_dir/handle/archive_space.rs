@@ -7,6 +7,7 @@ use std::path::Path;
 use host::files::free_bytes;
 
 use super::DataDir;
+use crate::backend::files::is_history;
 use crate::data_dir::error::DataDirError;
 use crate::data_dir::names::{MEMBER, PARTS};
 use crate::data_dir::state::{BootRecord, MemberFiles};
@@ -87,9 +88,15 @@ fn data_bytes(path: &Path, member: &Path, disk: &Path) -> u64 {
         .iter()
         .filter(|folder| !log_location::is_dedicated(folder) && device(folder) == device(disk));
     let own = here.filter(|folder| member == path.join(MEMBER) || !layout::is_live(path, folder));
-    let entries = own.flat_map(fs::read_dir).flatten().flatten();
-    let files = entries.filter_map(|entry| entry.metadata().ok()).filter(fs::Metadata::is_file);
-    files.map(|file| file.len()).sum()
+    let entries = own.flat_map(fs::read_dir).flatten().flatten().map(|entry| entry.path());
+    // Other directories in a fixed `snap` belong to archives.
+    let with_history = entries.flat_map(|entry| {
+        let is_history = is_history(&layout::name_of(&entry));
+        let inner = is_history.then(|| fs::read_dir(&entry)).into_iter().flatten().flatten();
+        inner.flatten().map(|file| file.path()).chain([entry])
+    });
+    let files = with_history.filter_map(|entry| fs::symlink_metadata(entry).ok());
+    files.filter(fs::Metadata::is_file).map(|file| file.len()).sum()
 }
 
 #[cfg(test)]

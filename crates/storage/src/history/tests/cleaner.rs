@@ -1,7 +1,7 @@
 //! What the cleaner frees, and when.
 
 use super::*;
-use crate::history::CleanerMode::{Busy, Idle, LowSpace};
+use crate::history::CleanerMode::{LowSpace, Normal};
 
 fn listed_bytes(fixture: &Fixture) -> u64 {
     fixture.catalogue().files.iter().map(CatalogueEntry::bytes).sum()
@@ -12,7 +12,7 @@ fn less_than_a_third_is_cleaned_only_when_disk_space_is_low() {
     let mut fixture = Fixture::filled(200);
     let (files, bytes) = (fixture.files(), listed_bytes(&fixture));
     fixture.mark(|revision| revision.main % 4 == 0);
-    fixture.clean_all(Idle).unwrap();
+    fixture.clean_all(Normal).unwrap();
     assert_eq!(fixture.files(), files);
     fixture.clean_all(LowSpace).unwrap();
     assert!(listed_bytes(&fixture) < bytes * 5 / 6);
@@ -24,11 +24,11 @@ fn few_live_rows_end_up_in_few_files_and_none_in_none() {
     let mut fixture = Fixture::filled(300);
     let files = fixture.files().len();
     fixture.mark(|revision| revision.main % 20 != 0);
-    assert_eq!(fixture.clean_all(Idle).unwrap(), CleanerStatus::Done);
+    assert_eq!(fixture.clean_all(Normal).unwrap(), CleanerStatus::Done);
     assert!(fixture.files().len() <= files / 2, "{} of {files} files", fixture.files().len());
     fixture.check_crash(Unsynced::Lost);
     fixture.mark(|_| true);
-    fixture.clean_all(Idle).unwrap();
+    fixture.clean_all(Normal).unwrap();
     assert_eq!((fixture.history.bytes_on_disk(), fixture.fs.paths("")), (0, Vec::new()));
 }
 
@@ -38,10 +38,10 @@ fn rows_that_are_marked_while_they_are_copied_stay_marked() {
         let mut fixture = Fixture::filled(40);
         fixture.mark(|revision| revision.main % 2 == 0);
         for _ in 0..steps {
-            fixture.history.clean(Busy).unwrap();
+            fixture.history.clean(Normal).unwrap();
         }
         fixture.mark(|revision| revision.main % 3 == 0);
-        fixture.clean_all(Busy).unwrap();
+        fixture.clean_all(Normal).unwrap();
         fixture.check();
     }
 }
@@ -52,17 +52,17 @@ fn dropped_file_stays_until_its_commit_is_durable_and_its_reader_has_ended() {
     let (reader, model) = (fixture.history.shared().reader(), fixture.model.clone());
     let (before, entry) = (fixture.catalogue().clone(), fixture.catalogue().files[0].clone());
     fixture.mark(|revision| revision <= entry.last);
-    let mut statuses = (0..CLEANER_STEPS_MAX).map(|_| fixture.history.clean(Idle).unwrap());
+    let mut statuses = (0..CLEANER_STEPS_MAX).map(|_| fixture.history.clean(Normal).unwrap());
     let status = statuses.find(|status| *status != CleanerStatus::Working);
     assert_eq!(status, Some(CleanerStatus::AwaitsCommit));
     fixture.commit().unwrap();
     fixture.history.confirm_durable(&before);
     assert_eq!(fixture.history.clean(LowSpace).unwrap(), CleanerStatus::AwaitsCommit);
-    assert_eq!(fixture.clean_all(Idle).unwrap(), CleanerStatus::AwaitsReader);
+    assert_eq!(fixture.clean_all(Normal).unwrap(), CleanerStatus::AwaitsReader);
     check(&reader, &model).unwrap();
     assert!(fixture.files().contains(&path_of(&entry)));
     drop(reader);
-    assert_eq!(fixture.clean_all(Idle).unwrap(), CleanerStatus::Done);
+    assert_eq!(fixture.clean_all(Normal).unwrap(), CleanerStatus::Done);
     assert!(!fixture.files().contains(&path_of(&entry)));
 }
 
@@ -72,16 +72,16 @@ fn reader_keeps_no_file_that_is_newer_than_itself() {
     let (_reader, files) = (fixture.history.shared().reader(), fixture.files());
     (0..200).for_each(|_| fixture.put_noise(200).unwrap());
     fixture.mark(|_| true);
-    fixture.clean_all(Idle).unwrap();
+    fixture.clean_all(Normal).unwrap();
     assert_eq!(fixture.files(), files);
 }
 
 #[test]
 fn low_disk_space_ends_only_the_readers_that_keep_dropped_files_even_within_a_scan() {
     let mut fixture = Fixture::filled(60);
-    let slow = fixture.history.shared().reader();
+    let slow = fixture.slow_reader();
     fixture.mark(|revision| revision.main < 50);
-    assert_eq!(fixture.clean_all(Idle).unwrap(), CleanerStatus::AwaitsReader);
+    assert_eq!(fixture.clean_all(Normal).unwrap(), CleanerStatus::AwaitsReader);
     fixture.mark(|_| true);
     let outcome = slow.scan(Revision::default(), i64::MAX, &mut |_| {
         assert_eq!(fixture.clean_all(LowSpace).unwrap(), CleanerStatus::Done);
@@ -91,52 +91,60 @@ fn low_disk_space_ends_only_the_readers_that_keep_dropped_files_even_within_a_sc
     assert!(fixture.files().is_empty());
 
     fixture.put_noise(200).unwrap();
-    let recent = fixture.history.shared().reader();
+    fixture.commit_durably().unwrap();
+    let recent = fixture.slow_reader();
     fixture.clean_all(LowSpace).unwrap();
     check(&recent, &fixture.model).unwrap();
 }
 
 #[test]
-fn dropped_files_are_overwritten_under_load() {
-    let mut fixture = Fixture::filled(200);
-    let end = fixture.catalogue().files[2].last;
-    fixture.mark(|revision| revision <= end);
-    fixture.clean_all(Busy).unwrap();
-    let files = fixture.files().len();
-    assert_eq!(files, fixture.catalogue().files.len() + 3);
-    (0..30).for_each(|_| fixture.put_noise(200).unwrap());
-    assert_eq!(fixture.files().len(), files);
-    fixture.commit().unwrap();
-    fixture.check_crash(Unsynced::Torn(1));
+fn reader_of_a_catalogue_sees_no_later_change_even_while_that_is_committed() {
+    let mut fixture = Fixture::filled(30);
+    let (sequence, model) = (fixture.catalogue().sequence, fixture.model.clone());
+    fixture.put_noise(200).unwrap();
+    fixture.mark(|revision| revision.main % 2 == 0);
+    // The first commit fails, and the second is under way.
+    (0..2).for_each(|_| fixture.commit().unwrap());
+    check(&fixture.history.shared().reader_of(sequence).unwrap(), &model).unwrap();
+    check(&fixture.slow_reader(), &fixture.model).unwrap();
+    fixture.history.confirm_committed(&fixture.commits[2].0);
+    assert!(fixture.history.shared().reader_of(sequence).is_none());
+    check(&fixture.slow_reader(), &fixture.model).unwrap();
 }
 
 #[test]
-fn cleaner_frees_a_full_disk_with_its_reserve_while_appends_are_retried() {
+fn defragmentation_leaves_no_dead_row_and_then_ends() {
     let mut fixture = Fixture::filled(200);
-    let (bytes, reserve) = (listed_bytes(&fixture), fixture.fs.paths("reserve"));
-    fixture.fs.set_free_space(Some(0));
-    fixture.fs.reclaim_removed_files();
-    fixture.mark(|revision| revision.main % 3 != 0);
-    let mut appended = 0;
-    for _ in 0..CLEANER_STEPS_MAX {
-        match fixture.put_noise(200) {
-            Ok(()) => appended += 1,
-            Err(error) => assert!(matches!(error, HistoryFilesError::DiskFull { .. }), "{error}"),
-        }
-        match fixture.history.clean(LowSpace).unwrap() {
-            CleanerStatus::Working => {}
-            CleanerStatus::AwaitsCommit => fixture.commit_durably().unwrap(),
-            _ => break,
-        }
-    }
-    assert!(appended > 20 && listed_bytes(&fixture) < bytes, "{appended} rows");
-    assert!(reserve.len() == 1 && fixture.fs.contents(&reserve[0]).len() as u64 >= FILE_BYTES);
-    fixture.commit_durably().unwrap();
+    fixture.mark(|revision| revision.main % 30 == 0);
+    assert!(fixture.history.live_bytes() < fixture.history.bytes_on_disk());
+    fixture.history.defragment();
+    fixture.clean_all(Normal).unwrap();
+    assert_eq!(fixture.history.live_bytes(), fixture.history.bytes_on_disk());
+    fixture.check_crash(Unsynced::Lost);
+    let files = fixture.files();
+    fixture.mark(|revision| revision.main % 31 == 0);
+    fixture.clean_all(Normal).unwrap();
+    assert_eq!(fixture.files(), files);
+}
+
+#[test]
+fn full_disk_gets_back_an_unfinished_copy_and_the_files_of_slow_readers() {
+    let mut fixture = Fixture::filled(200);
+    let slow = fixture.slow_reader();
+    fixture.mark(|revision| revision.main < 50);
+    assert_eq!(fixture.clean_all(Normal).unwrap(), CleanerStatus::AwaitsReader);
+    fixture.mark(|revision| revision.main % 2 == 0);
+    let mut statuses = (0..CLEANER_STEPS_MAX).map(|_| fixture.history.clean(Normal).unwrap());
+    assert!(statuses.any(|status| status == CleanerStatus::Copying));
+    fixture.history.release_space().unwrap();
+    assert_eq!(fixture.files().len(), fixture.catalogue().files.len());
+    assert!(matches!(slow.load(Revision::new(60, 0)), Err(HistoryFilesError::ReaderEnded)));
+    fixture.clean_all(Normal).unwrap();
     fixture.check_crash(Unsynced::Lost);
 }
 
 #[test]
-fn cleaner_reports_a_disk_that_its_reserve_does_not_free_and_continues_later() {
+fn cleaner_reports_a_full_disk_and_continues_later() {
     let mut fixture = Fixture::filled(100);
     let (files, bytes) = (fixture.files(), listed_bytes(&fixture));
     fixture.fs.set_free_space(Some(0));

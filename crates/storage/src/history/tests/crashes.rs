@@ -2,7 +2,7 @@
 
 use super::*;
 
-/// Enough to seal, clean, recycle and remove files.
+/// Enough to seal, clean and remove files.
 const CALLS: usize = 130;
 
 /// Makes random calls until one fails.
@@ -65,7 +65,7 @@ fn nothing_is_committed_after_a_failed_sync_and_a_restart_has_every_commit() {
         assert!(matches!(outcome, Err(HistoryFilesError::Io { .. })), "seed {seed}: {outcome:?}");
         fixture.fs.fail_syncs(false);
         fixture.fs.fill_at_writeback(false);
-        let cleaned = fixture.history.clean(CleanerMode::Idle).map(drop);
+        let cleaned = fixture.history.clean(CleanerMode::Normal).map(drop);
         for outcome in [fixture.commit(), fixture.put_noise(1), cleaned] {
             assert!(matches!(outcome, Err(HistoryFilesError::Poisoned(_))), "{outcome:?}");
         }

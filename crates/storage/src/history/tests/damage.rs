@@ -84,7 +84,7 @@ fn cleaner_reports_a_damaged_block_and_drops_nothing() {
     damaged[100] ^= 1;
     fixture.fs.set_contents(&files[0], damaged);
     fixture.mark(|revision| revision.main > 3);
-    assert_corrupt(fixture.clean_all(CleanerMode::Idle), "cleaning");
+    assert_corrupt(fixture.clean_all(CleanerMode::Normal), "cleaning");
     assert_corrupt(fixture.history.shared().load(Revision::new(2, 0)), "loading");
     assert_eq!(fixture.files(), files);
 }

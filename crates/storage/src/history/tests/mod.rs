@@ -106,14 +106,13 @@ impl Fixture {
         })
     }
 
-    /// A history with this many random values of 200 bytes, which is committed and has its reserve.
+    /// A history with this many random values of 200 bytes, which is committed.
     fn filled(rows: usize) -> Self {
         let mut fixture = Self::new(1);
         for _ in 0..rows {
             fixture.put_noise(200).unwrap();
         }
         fixture.commit_durably().unwrap();
-        fixture.clean_all(CleanerMode::Busy).unwrap();
         fixture
     }
 
@@ -177,7 +176,7 @@ impl Fixture {
     fn clean_all(&mut self, mode: CleanerMode) -> Result<CleanerStatus> {
         for _ in 0..CLEANER_STEPS_MAX {
             match self.history.clean(mode)? {
-                CleanerStatus::Working => {}
+                CleanerStatus::Working | CleanerStatus::Copying => {}
                 CleanerStatus::AwaitsCommit => self.commit_durably()?,
                 status => return Ok(status),
             }
@@ -195,12 +194,13 @@ impl Fixture {
                 Ok(())
             }
             3..7 => self.append_random(),
-            _ => {
-                let modes = [CleanerMode::Busy, CleanerMode::Busy, CleanerMode::Idle];
-                let mode = modes[self.below(modes.len())];
-                self.history.clean(mode).map(drop)
-            }
+            _ => self.history.clean(CleanerMode::Normal).map(drop),
         }
+    }
+
+    /// A reader of the last commit, which the cleaner may end.
+    fn slow_reader(&self) -> HistoryReader {
+        self.history.shared().reader_of(self.catalogue().sequence).unwrap()
     }
 
     fn check(&self) {

@@ -1,5 +1,7 @@
 //! Frees the disk space of dead rows, one short step at a time.
 
+use std::ops::Range;
+
 use super::HistoryFiles;
 use crate::history::error::{HistoryFilesError, Result};
 use crate::history::listed::ListedFile;
@@ -10,17 +12,13 @@ use crate::history::selection::{self, Policy};
 const DEAD_DIVISOR: u64 = 3;
 /// The same when disk space is low. A compaction would otherwise free nothing on a full disk with less than a third dead.
 const DEAD_DIVISOR_LOW_SPACE: u64 = 16;
-/// Under load, the spares may have this fraction of the listed files' length.
-const SPARE_DIVISOR: u64 = 2;
 
-/// What the caller knows about its load and its disk.
+/// What the caller knows about its disk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CleanerMode {
-    /// Rows are being written. Dropped files are kept, to be overwritten by new rows.
-    Busy,
-    /// Writes have paused. Dropped files are removed.
-    Idle,
-    /// Dropped files are removed, the readers that keep them are ended, and files with fewer dead rows are rewritten too.
+    /// There is enough disk space.
+    Normal,
+    /// The readers that keep dropped files are ended, and files with fewer dead rows are rewritten too.
     LowSpace,
 }
 
@@ -29,6 +27,8 @@ pub enum CleanerMode {
 pub enum CleanerStatus {
     /// At once.
     Working,
+    /// At once, as far as the caller wants to spend disk time: this step has copied rows.
+    Copying,
     /// After a new catalogue is committed and confirmed as durable.
     AwaitsCommit,
     /// After a while: a reader keeps a dropped file.
@@ -38,75 +38,95 @@ pub enum CleanerStatus {
 }
 
 impl HistoryFiles {
-    /// Takes one step: removes one file, or reads or writes a few times the options' `sync_bytes`.
+    /// Takes one step: removes one file, or copies about the options' `sync_bytes`.
     /// No step changes what a reader finds, except that it may end the reader if disk space is low.
     ///
     /// # Errors
-    /// If a read or write fails or a block is damaged. If the disk is too full for a copy even without the reserve.
+    /// If a read or write fails or a block is damaged. If the disk is too full for a copy, which is then given up.
     pub fn clean(&mut self, mode: CleanerMode) -> Result<CleanerStatus> {
         self.unless_failed(|history| history.clean_step(mode))
     }
 
+    /// Makes the following steps rewrite every present file that has a dead row.
+    pub fn defragment(&mut self) {
+        self.defragments_below = self.directory.next_number();
+    }
+
+    /// Frees the disk space that needs no commit: an unfinished copy, and the dropped files, whose readers are ended.
+    ///
+    /// # Errors
+    /// If a file cannot be removed.
+    pub fn release_space(&mut self) -> Result<()> {
+        self.unless_failed(|history| {
+            if let Some(rewrite) = history.rewrite.take() {
+                history.abandon(&rewrite)?;
+            }
+            while history.directory.remove_unused()? || history.end_slowest_reader() {}
+            Ok(())
+        })
+    }
+
     fn clean_step(&mut self, mode: CleanerMode) -> Result<CleanerStatus> {
-        let is_short = mode == CleanerMode::LowSpace || self.reserve.is_lent();
-        let keeps_spares = mode == CleanerMode::Busy && !is_short;
         // Asked first: a file whose reader ends during this step must be either removed or waited for.
-        let awaited = self.awaited();
-        let spare_bytes_max = if keeps_spares { self.listed_bytes() / SPARE_DIVISOR } else { 0 };
-        if self.directory.remove_excess_spare(spare_bytes_max)? {
-            return Ok(CleanerStatus::Working);
-        }
-        if is_short && self.end_slowest_reader() {
+        let has_reader = self.directory.files_kept_by_readers().next().is_some();
+        if self.directory.remove_unused()?
+            || (mode == CleanerMode::LowSpace && self.end_slowest_reader())
+        {
             return Ok(CleanerStatus::Working);
         }
         if let Some(rewrite) = self.rewrite.take() {
-            return self.continue_rewrite(rewrite, awaited);
+            return self.continue_rewrite(rewrite);
         }
-        if is_short && let Some(awaited) = awaited {
-            return Ok(awaited);
+        let places = self.choose(mode);
+        let copy_bytes = places.clone().map(|places| self.copy_bytes(places));
+        // Files without live rows share a commit. A copy waits for it, so that only one file is on disk twice.
+        if copy_bytes != Some(0) && self.directory.awaits_commit() {
+            return Ok(CleanerStatus::AwaitsCommit);
         }
-        let reserve_bytes = self.reserve_bytes();
-        if self.reserve.resize_step(reserve_bytes)? {
-            return Ok(CleanerStatus::Working);
+        let Some((places, copy_bytes)) = places.zip(copy_bytes) else {
+            self.defragments_below = 0;
+            return Ok(if has_reader { CleanerStatus::AwaitsReader } else { CleanerStatus::Done });
+        };
+        if copy_bytes > 0 && copy_bytes > self.directory.free_bytes() {
+            return Err(HistoryFilesError::DiskFull { path: self.options.directory.clone() });
         }
-        self.reserve.end_loan();
-        if self.begin_rewrite(mode)? {
-            return Ok(CleanerStatus::Working);
-        }
-        Ok(awaited.unwrap_or(CleanerStatus::Done))
-    }
-
-    /// What keeps a dropped file on disk, if anything does.
-    fn awaited(&self) -> Option<CleanerStatus> {
-        if self.directory.awaits_commit() {
-            return Some(CleanerStatus::AwaitsCommit);
-        }
-        self.directory.kept_by_readers().map(|_| CleanerStatus::AwaitsReader)
+        self.begin_rewrite(places).map(|()| CleanerStatus::Working)
     }
 
     fn end_slowest_reader(&self) -> bool {
-        let kept = self.directory.kept_by_readers();
-        kept.is_some_and(|number| self.shared.end_oldest_reader_of(number))
+        let mut kept = self.directory.files_kept_by_readers();
+        kept.any(|number| self.shared.end_oldest_reader_of(number))
     }
 
-    /// Enough for a copy of any file, or for a merged one.
-    fn reserve_bytes(&self) -> u64 {
-        let longest = self.files.iter().map(|listed| listed.entry.bytes()).max();
-        let Some(longest) = longest else { return 0 };
-        longest.max(self.file_bytes()).next_multiple_of(self.options.file_bytes_min)
+    fn is_last_active(&self) -> bool {
+        let last = self.active.as_ref().zip(self.files.last());
+        last.is_some_and(|(active, last)| active.file.number == last.entry.number)
     }
 
-    fn begin_rewrite(&mut self, mode: CleanerMode) -> Result<bool> {
-        let is_last_active = match (&self.active, self.files.last()) {
-            (Some(active), Some(last)) => active.file.number == last.entry.number,
-            _ => false,
-        };
+    /// The places of the files to rewrite next.
+    fn choose(&self, mode: CleanerMode) -> Option<Range<usize>> {
         let dead_divisor =
             if mode == CleanerMode::LowSpace { DEAD_DIVISOR_LOW_SPACE } else { DEAD_DIVISOR };
-        let policy = Policy { dead_divisor, file_bytes: self.file_bytes(), is_last_active };
+        let (file_bytes, is_last_active) = (self.file_bytes(), self.is_last_active());
+        let policy = Policy { dead_divisor, file_bytes, is_last_active };
         let usage: Vec<_> = self.files.iter().map(ListedFile::usage).collect();
-        let Some(places) = selection::choose(&usage, policy) else { return Ok(false) };
-        if is_last_active
+        selection::choose(&usage, policy).or_else(|| {
+            let is_fragmented = |listed: &ListedFile| {
+                listed.entry.number < self.defragments_below && listed.usage().dead_bytes > 0
+            };
+            let place = self.files.iter().position(is_fragmented)?;
+            Some(selection::with_small_neighbours(&usage, place, policy))
+        })
+    }
+
+    /// About the length of a copy of these files; 0 if they have no live row.
+    fn copy_bytes(&self, places: Range<usize>) -> u64 {
+        let live = self.files[places].iter().filter(|listed| listed.live_rows() > 0);
+        live.map(|listed| listed.usage().live_bytes().max(1) + listed.entry.footer_bytes).sum()
+    }
+
+    fn begin_rewrite(&mut self, places: Range<usize>) -> Result<()> {
+        if self.is_last_active()
             && places.end == self.files.len()
             && let Some(mut active) = self.active.take()
         {
@@ -114,32 +134,21 @@ impl HistoryFiles {
             active.sync()?;
         }
         self.rewrite = Some(Rewrite::new(&self.files, places));
-        Ok(true)
+        Ok(())
     }
 
-    fn continue_rewrite(
-        &mut self,
-        mut rewrite: Rewrite,
-        awaited: Option<CleanerStatus>,
-    ) -> Result<CleanerStatus> {
-        let outcome = rewrite.step(&self.files, &mut self.directory, &self.options);
-        let status = match outcome {
-            Ok(RewriteProgress::Unfinished) => CleanerStatus::Working,
+    fn continue_rewrite(&mut self, mut rewrite: Rewrite) -> Result<CleanerStatus> {
+        match rewrite.step(&self.files, &mut self.directory, &self.options) {
+            Ok(RewriteProgress::Unfinished) => {
+                self.rewrite = Some(rewrite);
+                Ok(CleanerStatus::Copying)
+            }
             Ok(RewriteProgress::Finished(copy)) => {
                 self.replace_sources(rewrite, copy);
-                return Ok(CleanerStatus::Working);
+                Ok(CleanerStatus::Working)
             }
-            Err(HistoryFilesError::DiskFull { .. }) if !self.reserve.is_lent() => {
-                self.reserve.lend()?;
-                CleanerStatus::Working
-            }
-            Err(error) => match (&error, awaited) {
-                (HistoryFilesError::DiskFull { .. }, Some(awaited)) => awaited,
-                _ => return self.abandon(rewrite).and(Err(error)),
-            },
-        };
-        self.rewrite = Some(rewrite);
-        Ok(status)
+            Err(error) => self.abandon(&rewrite).and(Err(error)),
+        }
     }
 
     /// The next catalogue has both this change and every mark on which it rests.
@@ -150,8 +159,7 @@ impl HistoryFiles {
         self.shared.publish(&self.files);
     }
 
-    fn abandon(&mut self, rewrite: Rewrite) -> Result<()> {
-        self.reserve.end_loan();
+    fn abandon(&self, rewrite: &Rewrite) -> Result<()> {
         rewrite.output().map_or(Ok(()), |copy| self.directory.remove(&copy.path))
     }
 }

@@ -15,17 +15,13 @@ use super::file_writer::FileWriter;
 use super::listed::{self, ListedFile};
 use super::options::HistoryOptions;
 use super::reader::SharedHistory;
-use super::reserve::Reserve;
 use super::rewrite::Rewrite;
 use super::rows::HistoryRow;
-
-/// A spare takes new rows only if it has at most this many times the size of a new file.
-const RECYCLED_FACTOR_MAX: u64 = 2;
 
 /// The writer of the history. It has no thread of its own, and its calls block.
 ///
 /// For each transaction, the caller [appends](Self::append) and [marks](Self::mark) rows, [syncs](Self::sync), and commits the
-/// catalogue with its position. It [confirms](Self::confirm_durable) the catalogue once that commit is synced, and
+/// catalogue with its position. It confirms the [commit](Self::confirm_committed) and later its [fsync](Self::confirm_durable), and
 /// [cleans](Self::clean) between transactions.
 pub struct HistoryFiles {
     options: HistoryOptions,
@@ -39,8 +35,9 @@ pub struct HistoryFiles {
     sequence: u64,
     shared: SharedHistory,
     directory: Directory,
-    reserve: Reserve,
     rewrite: Option<Rewrite>,
+    /// Files with a lower number are rewritten if they have any dead row.
+    defragments_below: u64,
     /// The message of the first I/O error. The page cache's state is then unknown, so a successful retry would prove nothing.
     failure: Option<String>,
 }
@@ -75,9 +72,9 @@ impl HistoryFiles {
         Ok(Self {
             last: files.last().map(|last| last.entry.last).unwrap_or_default(),
             sequence: catalogue.sequence,
-            shared: SharedHistory::new(&files),
-            directory: Directory::open(fs.clone(), &options.directory, catalogue)?,
-            reserve: Reserve::open(fs, &options)?,
+            shared: SharedHistory::new(&files, catalogue.sequence),
+            directory: Directory::open(fs, &options.directory, catalogue)?,
+            defragments_below: 0,
             rewrite: None,
             failure: None,
             options,
@@ -91,11 +88,15 @@ impl HistoryFiles {
         &self.shared
     }
 
+    /// The revision of the newest row that was appended; 0.0 if none is known.
+    pub fn last_revision(&self) -> Revision {
+        self.last
+    }
+
     /// Appends all rows or none. They are readable when this returns. They go into one file, so append a few MiB at a time.
     ///
     /// # Errors
-    /// If a row is malformed or does not follow the previous one, or a write fails. The disk also counts as full while the
-    /// cleaner works with its reserve.
+    /// If a row is malformed or does not follow the previous one, or a write fails.
     pub fn append<'a>(&mut self, rows: impl IntoIterator<Item = HistoryRow<'a>>) -> Result<()> {
         self.unless_failed(|history| history.append_rows(rows.into_iter()))
     }
@@ -105,17 +106,10 @@ impl HistoryFiles {
         if rows.peek().is_none() {
             return Ok(());
         }
-        if self.reserve.is_lent() {
-            return Err(HistoryFilesError::DiskFull { path: self.options.directory.clone() });
-        }
-        let file_bytes = self.file_bytes();
-        self.seal_if_full(file_bytes)?;
+        self.seal_if_full(self.file_bytes())?;
         let active = match &mut self.active {
             Some(active) => active,
-            none => {
-                let file = self.directory.create(RECYCLED_FACTOR_MAX * file_bytes)?;
-                none.insert(FileWriter::new(file, &self.options))
-            }
+            none => none.insert(FileWriter::new(self.directory.create()?, &self.options)),
         };
         active.append(rows, self.last)?;
         self.last = active.file.index.read().end().last;
@@ -166,23 +160,35 @@ impl HistoryFiles {
             history.directory.sync_names()
         })?;
         self.sequence += 1;
+        self.shared.stage(self.sequence, &self.files);
         let files = self.files.iter().map(|listed| listed.entry.clone()).collect();
         Ok(Catalogue { sequence: self.sequence, files })
     }
 
-    /// Notes that no start can find an earlier catalogue than this one, so the files that it has dropped may be removed or
-    /// overwritten. Does no I/O.
-    pub fn confirm_durable(&mut self, catalogue: &Catalogue) {
+    /// Notes that no new reader will ask for an earlier catalogue than this one. Does no I/O.
+    pub fn confirm_committed(&mut self, catalogue: &Catalogue) {
         assert!(catalogue.sequence <= self.sequence, "the catalogue is one of this writer's");
+        self.shared.forget_before(catalogue.sequence);
+    }
+
+    /// Notes that no start can find an earlier catalogue than this one, so the files that it has dropped may be removed.
+    /// Does no I/O.
+    pub fn confirm_durable(&mut self, catalogue: &Catalogue) {
+        self.confirm_committed(catalogue);
         self.directory.set_durable(catalogue.sequence);
     }
 
-    /// The length of all files, including those that are dropped but not removed, and the reserve.
+    /// The length of all files, including those that are dropped but not removed.
     pub fn bytes_on_disk(&self) -> u64 {
-        let listed: u64 = self.files.iter().map(|listed| listed.file.disk_bytes()).sum();
         let copy = self.rewrite.as_ref().and_then(Rewrite::output);
         let copy_bytes = copy.map_or(0, |copy| copy.disk_bytes());
-        listed + copy_bytes + self.directory.dropped_bytes() + self.reserve.bytes()
+        self.listed_bytes() + copy_bytes + self.directory.dropped_bytes()
+    }
+
+    /// The part of [`Self::bytes_on_disk`] that would remain after a defragmentation.
+    pub fn live_bytes(&self) -> u64 {
+        let live = |listed: &ListedFile| listed.usage().live_bytes() + listed.entry.footer_bytes;
+        self.files.iter().map(live).sum()
     }
 
     fn listed_bytes(&self) -> u64 {

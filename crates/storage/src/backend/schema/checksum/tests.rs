@@ -1,44 +1,22 @@
-//! Bits that flip in the file.
+//! Bits that flip in the files, and a start that verifies the values later.
 
-use std::collections::HashSet;
-use std::fs;
-use std::os::unix::fs::FileExt;
-use std::sync::{Arc, mpsc};
+use std::sync::Arc;
 
 use rusqlite::Connection;
-use store::{AuthChange, Change, History, LeaseId, MemberAttributes, MemberId, Options, Revision};
+use store::{
+    AuthChange, Change, History, LeaseId, MemberAttributes, MemberId, Options, Revision,
+    SharedStore, Store,
+};
 use tempfile::TempDir;
 
 use crate::backend::files;
-use crate::backend::tests::{batch, directory, open, row, row_with};
-use crate::compression::tests::noise;
-use crate::{Backend, BackendError, BackendOptions};
-
-/// The revision whose value is damaged.
-const MAIN: u8 = 0xa5;
-
-/// A value that is stored uncompressed, and in which every run of 16 bytes can be found in the file.
-fn value(bytes: usize) -> Vec<u8> {
-    noise(MAIN.into(), bytes)
-}
+use crate::backend::tests::{batch, damage_value, directory, image, open, row};
+use crate::{Backend, BackendError, BackendOptions, Health, sample};
 
 fn written(changes: Vec<Change>) -> TempDir {
     let place = directory();
     open(&place).enqueue(batch(1, changes));
     place
-}
-
-/// Flips a bit near the first, or the last, place of the file that has some of the value.
-fn flip(place: &TempDir, is_last: bool) {
-    let path = files::state_path(place.path(), 1);
-    let bytes = fs::read(&path).unwrap();
-    let longest = value(20_000);
-    let runs_of_value: HashSet<&[u8]> = longest.windows(16).collect();
-    let (mut runs, is_value) = (bytes.windows(16), |run: &[u8]| runs_of_value.contains(run));
-    let at = if is_last { runs.rposition(is_value) } else { runs.position(is_value) };
-    let file = fs::File::options().write(true).open(&path).unwrap();
-    let at = at.unwrap() + 8;
-    file.write_all_at(&[bytes[at] ^ 4], at as u64).unwrap();
 }
 
 fn send_snapshot(backend: &Backend) -> Result<(), BackendError> {
@@ -48,31 +26,17 @@ fn send_snapshot(backend: &Backend) -> Result<(), BackendError> {
 }
 
 #[test]
-fn flipped_bit_in_a_row_tail_or_overflow_page_prevents_startup() {
-    for (value_bytes, is_last) in [(100, false), (1_500, false), (1_500, true), (20_000, true)] {
-        let place = written(vec![row_with(MAIN.into(), &value(value_bytes))]);
-        flip(&place, is_last);
-        let error = open(&place).load(Options::default()).err().expect("refused");
-        assert!(matches!(error, BackendError::Corrupt { .. }), "{error}");
-        assert!(error.to_string().contains("revision 165 does not match its checksum"), "{error}");
-    }
-}
-
-#[test]
 fn bit_flip_at_runtime_is_never_served_and_stops_the_member() {
     let refusals: [fn(&Backend) -> bool; 4] = [
-        |backend| History::load(backend, Revision::new(MAIN.into(), 0)).is_err(),
+        |backend| History::load(backend, Revision::new(2, 0)).is_err(),
         |backend| backend.scan(0, i64::MAX, &mut |_, _, _| panic!("it was served")).is_err(),
         |backend| send_snapshot(backend).is_err(),
         |backend| backend.export(None).unwrap().each_row(|_| Ok::<_, BackendError>(())).is_err(),
     ];
     for refuses in refusals {
-        let place = written(vec![row_with(MAIN.into(), &value(100))]);
-        let (sender, fatal) = mpsc::channel();
-        let mut options = BackendOptions::new(place.path());
-        options.on_fatal = Some(Arc::new(move |error| sender.send(error.clone()).unwrap()));
-        let backend = Backend::open(options).unwrap();
-        flip(&place, false);
+        let place = written(vec![row(2, 100)]);
+        let (backend, fatal) = sample::watched(&place);
+        damage_value(&place, 2);
         assert!(refuses(&backend));
         assert!(fatal.try_recv().unwrap().to_string().contains("checksum"));
     }
@@ -86,11 +50,9 @@ fn metadata_and_key_columns_are_checksummed() {
         "UPDATE member SET id = 2",
         "UPDATE meta SET value = 0 WHERE name = 'auth_enabled'",
         "UPDATE meta SET name = 'auth_enablee' WHERE name = 'auth_enabled'",
-        "UPDATE version SET main = 3",
-        "UPDATE version SET kind = kind + 1",
-        "UPDATE version SET sum = 'text'",
-        "UPDATE tail SET bytes = 7",
-        "DELETE FROM tail",
+        "UPDATE history_file SET number = 3",
+        "UPDATE history_file SET entry = CAST(entry || x'01' AS BLOB)",
+        "UPDATE history_file SET sum = 'text'",
     ] {
         let (member, name) = (MemberId(3), "a".to_owned());
         let place = written(vec![
@@ -107,5 +69,63 @@ fn metadata_and_key_columns_are_checksummed() {
         for outcome in [loaded, opened().and_then(|backend| send_snapshot(&backend))] {
             assert!(matches!(outcome, Err(BackendError::Corrupt { .. })), "{damage}: {outcome:?}");
         }
+    }
+}
+
+/// 12 MB, so that reading the values takes two steps. Revisions 102 to 201 are live.
+fn large() -> TempDir {
+    written((2..202).map(|main| row(main, if main % 2 == 0 { 120_000 } else { 1_500 })).collect())
+}
+
+/// A start that reads only the footers of sealed files.
+fn start(place: &TempDir, options: Options) -> Result<(Backend, SharedStore), BackendError> {
+    let backend = Backend::open(BackendOptions::new(place.path()))?;
+    let store = backend.load_summaries_above(0, options)?;
+    Ok((backend.clone(), SharedStore::new(store, Arc::new(backend))))
+}
+
+fn finish(store: &SharedStore) -> bool {
+    (0..2).all(|_| store.read_skipped_values().is_ok()) && !store.has_skipped_values()
+}
+
+#[test]
+fn skipped_values_count_at_once_and_are_cached_later() {
+    let place = large();
+    let totals = |it: &Store| (it.current_revision(), it.keys_total(), it.bytes_in_use());
+    let whole = open(&place).load(Options::default()).unwrap();
+    let (_, store) = start(&place, Options::default()).unwrap();
+    assert_eq!(store.read(totals), totals(&whole));
+    assert!(store.read(Store::hot_bytes) < whole.hot_bytes() / 4);
+    assert!(finish(&store));
+    assert_eq!(store.read(Store::hot_bytes), whole.hot_bytes());
+}
+
+#[test]
+fn cache_is_filled_neither_beyond_its_size_nor_beside_an_incoming_snapshot() {
+    let place = large();
+    for (receives_snapshot, expected) in [(false, 800_000..1_000_001), (true, 0..125_001)] {
+        let options = Options { value_bytes_max: 1_000_000, ..Options::default() };
+        let (_, store) = start(&place, options).unwrap();
+        if receives_snapshot {
+            store.shrink_cache();
+        }
+        assert!(finish(&store));
+        assert!(expected.contains(&store.read(Store::hot_bytes)));
+    }
+}
+
+#[test]
+fn skipped_value_that_is_damaged_is_never_returned_and_stops_this_start_and_the_next() {
+    let original = large();
+    for main in [2, 160] {
+        let place = image(&original);
+        damage_value(&place, main);
+        let (backend, store) = start(&place, Options::default()).unwrap();
+        assert!(!finish(&store));
+        assert!(matches!(backend.health(), Health::Failed(_)));
+        assert!(History::load(&backend, Revision::new(main, 0)).is_err());
+        assert!(sample::snapshot(&backend).is_err());
+        drop((backend, store));
+        assert!(matches!(start(&place, Options::default()), Err(BackendError::Corrupt { .. })));
     }
 }

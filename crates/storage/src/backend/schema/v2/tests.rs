@@ -5,9 +5,8 @@ use std::sync::Arc;
 use rusqlite::Connection;
 use store::v2::{DeleteScope, Index, New, Path, Request, Tree, UnixNanos, Write};
 use store::{Change, Options};
-use tempfile::TempDir;
 
-use crate::backend::tests::{batch, directory, flush, old_directory, open, row};
+use crate::backend::tests::{batch, directory, flush, open, row};
 use crate::{Backend, BackendError};
 
 /// A v2 tree and the changes that it has produced for the database.
@@ -46,12 +45,6 @@ fn assert_is_there(backend: &Backend, tree: &Tree) {
     assert!(store.v2() == tree, "another tree, or other events");
 }
 
-/// The format that a release sees before it reads anything else.
-fn format(directory: &TempDir) -> i64 {
-    let connection = Connection::open(directory.path().join("state-00000001.db")).unwrap();
-    connection.pragma_query_value(None, "user_version", |row| row.get(0)).unwrap()
-}
-
 #[test]
 fn keys_and_events_survive_a_restart() {
     let temporary = directory();
@@ -85,32 +78,6 @@ fn raising_the_revision_raises_the_index_as_far_and_keeps_the_keys() {
     Backend::raise_revision(temporary.path(), 1_002).unwrap();
     tree.restart_history(Index(tree.index().0 + 1_000));
     assert_is_there(&open(&temporary), &tree);
-}
-
-#[test]
-fn raising_the_revision_keeps_the_format_of_a_database_without_v2_writes() {
-    let temporary = directory();
-    let backend = open(&temporary);
-    backend.enqueue(batch(1, vec![row(2, 9)]));
-    backend.close();
-    drop(backend);
-    let before = format(&temporary);
-
-    Backend::raise_revision(temporary.path(), 1_002).unwrap();
-    assert_eq!(format(&temporary), before);
-}
-
-#[test]
-fn database_without_the_tables_gets_them_with_its_first_write() {
-    let temporary = old_directory();
-    let backend = open(&temporary);
-    assert_is_there(&backend, &Tree::default());
-    let written = written(9);
-    backend.enqueue(batch(1, written.changes));
-    backend.close();
-    drop(backend);
-    assert_eq!(format(&temporary), 4);
-    assert_is_there(&open(&temporary), &written.tree);
 }
 
 fn sent(from: &Backend, to: &Backend) {

@@ -6,9 +6,8 @@ use std::time::Duration;
 
 use store::{Change, Revision};
 
-use crate::backend::state::pending::COMMIT_ROWS;
 use crate::backend::tests::{batch, directory, flush, open, row, scan, until};
-use crate::backend::{Backend, BackendError, BackendOptions, Batching, Health, files, schema};
+use crate::backend::{Backend, BackendError, BackendOptions, Health};
 use crate::position::LogPosition;
 
 const DEADLINE: Duration = Duration::from_secs(20);
@@ -41,10 +40,8 @@ fn reserve_allows_deletions_and_writes_resume_when_space_is_free() {
     let removed = (1..=600).map(|main| Revision::new(main, 0)).collect();
     backend.enqueue(batch(3, vec![Change::RowsRemoved(removed)]));
     assert_eq!(flush(&backend), Some(LogPosition::new(1, 3)));
-    // Free pages are released even though they are less than a quarter of the database.
-    until("the free pages are released", || {
-        backend.size_bytes() == backend.in_use_bytes().unwrap() && backend.size_bytes() < full
-    });
+    // Although less than a third of the rows is compacted.
+    until("their disk space is released", || backend.size_bytes() < full - 500_000);
     assert_eq!(backend.health(), Health::DiskFull);
     backend.0.shared.free_bytes.store(u64::MAX, Ordering::Relaxed);
     until("disk space is available again", || backend.health() == Health::Good);
@@ -56,7 +53,7 @@ fn full_disk_blocks_neither_sync_nor_shutdown() {
     let backend = open(&temporary);
     backend.enqueue(batch(1, vec![row(1, 10)]));
     flush(&backend);
-    backend.0.shared.pages_max.store(1, Ordering::Relaxed);
+    backend.set_disk_full(true);
     backend.enqueue(batch(2, (2..2_000).map(|main| row(main, 400)).collect()));
     until("the full disk is reported", || backend.health() == Health::DiskFull);
 
@@ -78,41 +75,18 @@ fn full_disk_blocks_neither_sync_nor_shutdown() {
 
 /// A restart replays the log from the stored position, so it would apply a newer row a second time.
 #[test]
-fn no_row_is_newer_than_the_stored_position_when_a_transaction_is_retried() {
-    const OLD: i64 = COMMIT_ROWS as i64;
+fn no_row_is_newer_than_the_stored_position_after_a_failed_commit() {
     let temporary = directory();
-    let (sender, commits) = mpsc::channel();
-    let path = temporary.path().to_owned();
-    let observe = move |_| {
-        let (_, database) = files::current_state(&path).unwrap().unwrap();
-        let reader = schema::open_reader(&database).unwrap();
-        let newest = reader.query_row("SELECT max(main) FROM version", [], |row| row.get(0));
-        let _ = sender.send((schema::position(&reader).unwrap().unwrap().index, newest.unwrap()));
-    };
-    let backend = Backend::open(BackendOptions {
-        commit_observer: Some(Arc::new(observe)),
-        batching: Batching { delay: Duration::from_secs(3600), ..Batching::default() },
-        ..BackendOptions::new(temporary.path())
-    })
-    .unwrap();
-    backend.enqueue(batch(1, (1..=OLD).map(|main| row(main, 1)).collect()));
+    let backend = open(&temporary);
+    backend.enqueue(batch(1, (1..=600).map(|main| row(main, 4_000)).collect()));
     flush(&backend);
-
-    // One transaction takes all three batches. The trigger makes it run out of space at the last deletion.
-    let trigger = format!(
-        "CREATE TABLE filler(bytes);
-         CREATE TRIGGER fill AFTER DELETE ON version WHEN old.main = {OLD}
-         BEGIN INSERT INTO filler VALUES (zeroblob(8 << 20)); END"
-    );
-    schema::open_writer(&backend.generation().path).unwrap().execute_batch(&trigger).unwrap();
-    backend.0.shared.pages_max.store(1_000, Ordering::Relaxed);
-    backend.enqueue(batch(2, vec![row(OLD + 1, 1)]));
-    backend.enqueue(batch(3, vec![row(OLD + 2, 1)]));
-    let removed = Change::RowsRemoved((1..=OLD).map(|main| Revision::new(main, 0)).collect());
-    backend.enqueue(batch(4, vec![removed]));
-
-    for expected in [(1, OLD), (2, OLD + 1), (3, OLD + 2)] {
-        assert_eq!(commits.recv_timeout(DEADLINE), Ok(expected));
-    }
-    assert_eq!(backend.health(), Health::DiskFull);
+    backend.set_disk_full(true);
+    let removed = Change::RowsRemoved((1..600).map(|main| Revision::new(main, 0)).collect());
+    backend.enqueue(batch(1, vec![removed]));
+    backend.enqueue(batch(2, (601..=1_200).map(|main| row(main, 4_000)).collect()));
+    until("the full disk is reported", || backend.health() == Health::DiskFull);
+    backend.close();
+    let restarted = open(&temporary);
+    assert_eq!(restarted.position(), Some(LogPosition::new(1, 1)));
+    assert_eq!(scan(&restarted, 1, i64::MAX), Vec::from_iter(1..=600));
 }
