@@ -12,3 +12,7 @@ pub const UNRECOGNIZED_KEY: &str = "unrecognized key";
 /// Precedes the name of the variable whose value `quorate check` rejects, as in `environment variable NAME: reason`.
 /// The charm replaces the phrase and the name with the charm option to change.
 pub const ENVIRONMENT_VARIABLE: &str = "environment variable";
+
+/// Starts the error of `quorate check` when the disk lacks the space to convert the database. The charm gives its own
+/// remedy.
+pub const CANNOT_CONVERT: &str = "cannot convert the database";

@@ -1,8 +1,10 @@
 //! `quorate check` reports what would make a start fail, without starting a member or leaving files.
 
+use std::fs::File;
 use std::net::TcpListener;
+use std::process::Command;
 
-use quorate_tests::{Server, Suite, cases};
+use quorate_tests::{Server, Suite, Tmpfs, cannot_mount, cases};
 
 use crate::command_line::place::{MemberSetup, said};
 
@@ -15,6 +17,7 @@ pub fn add(suite: &mut Suite) {
         check_finds_data_that_a_start_cannot_use,
         check_accepts_the_settings_of_a_member_that_runs
     );
+    cases!(suite.on_ours(cannot_mount()), check_finds_a_disk_without_space_for_the_conversion);
 }
 
 async fn check_reads_the_settings_and_starts_nothing(server: Server) {
@@ -105,6 +108,36 @@ async fn check_finds_data_that_a_start_cannot_use(server: Server) {
         assert!(code == Some(1) && text.contains(reason), "{folder}: {text}");
         let (code, text) = said(place.command(&server, &words[1..])).await;
         assert!(code == Some(1) && text.contains(reason), "{folder}: {text}");
+    }
+}
+
+async fn check_finds_a_disk_without_space_for_the_conversion(server: Server) {
+    let place = MemberSetup::new();
+    let disk = Tmpfs::mount(&place.path("data"), "size=512m").unwrap();
+    let sample = concat!(env!("CARGO_MANIFEST_DIR"), "/stored/0.6/one.tar.gz");
+    let mut tar = Command::new("tar");
+    tar.args(["--no-same-owner", "--strip-components=2", "-xf", sample]);
+    assert!(tar.current_dir(place.path("data")).status().unwrap().success());
+    let check = || {
+        let mut command = place.command(&server, &["check", "--name=m0", "--data-dir=data"]);
+        command.env("QUORATE_CHECK_SOCKETS", "false");
+        said(command)
+    };
+    // A running member holds this lock.
+    let lock = File::open(place.path("data/member/lock")).unwrap();
+    for is_running in [false, true] {
+        if is_running {
+            lock.lock().unwrap();
+        }
+        let ballast = disk.fill();
+        let (code, text) = check().await;
+        assert!(
+            code == Some(1) && text.contains("quorate: cannot convert the database: "),
+            "{text}"
+        );
+        std::fs::remove_file(ballast).unwrap();
+        let (code, text) = check().await;
+        assert_eq!((code, text.contains("a member is running")), (Some(0), is_running), "{text}");
     }
 }
 

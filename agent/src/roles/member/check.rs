@@ -5,7 +5,8 @@ use std::io;
 use std::path::Path;
 
 use anyhow::Context;
-use raft::StartError;
+use json_types::phrases::CANNOT_CONVERT;
+use raft::{StartError, StartFault};
 use storage::DataDirError;
 
 use super::{importing, peer_urls, seeds, settings};
@@ -72,6 +73,9 @@ fn is_running(config: &Config) -> anyhow::Result<bool> {
     match raft::check(&raft) {
         Ok(()) => Ok(false),
         Err(StartError::DataDir(DataDirError::InUse { .. })) => Ok(true),
+        Err(error @ StartError::Refused { fault: StartFault::NoSpace, .. }) => {
+            Err(error).context(CANNOT_CONVERT)
+        }
         Err(error) => Err(error).context("cannot start"),
     }
 }
