@@ -174,7 +174,7 @@ rollback-release:
   description: |
     Roll this unit back to its previous release and wait until the member is ready. The options
     bin-source and source-sum are not changed, and the rolled-back release is not used again until
-    they change.
+    they change. Refused if the previous release cannot read the member's database.
   additionalProperties: false
 create-backup:
   description: |

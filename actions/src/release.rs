@@ -11,8 +11,8 @@ use crate::refresh::refresh;
 ///
 /// # Errors
 ///
-/// When there is no previous release, when it does not become ready (the current release is started again), or when
-/// another member is restarting.
+/// When there is no previous release, when it cannot read the member's database, when it does not become ready (the
+/// current release is started again), or when another member is restarting.
 pub(crate) fn rollback_release(unit: &Unit, _parameters: &Parameters) -> Outcome {
     let outcome = roll_back_release(unit)?;
     refresh(unit);

@@ -2,6 +2,7 @@
 //! runs through the [`Host`](host::Host) trait.
 
 pub mod agent;
+pub(crate) mod database;
 pub mod disks;
 pub mod files;
 pub(crate) mod folders;

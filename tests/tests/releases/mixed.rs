@@ -1,5 +1,8 @@
 //! Clusters and snapshot files shared by this build and the build of the newest release.
 
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
@@ -45,6 +48,10 @@ pub fn add(suite: &mut Suite) {
     ];
     in_both_directions(suite, names, no_release.clone(), limit_and_first_v2_key);
     suite.on_ours("both_releases_join_a_mixed_cluster_with_a_password", no_release.clone(), joins);
+    let name = "newest_release_starts_in_place_until_a_converted_member_writes";
+    suite.on_ours(name, no_release.clone(), rollback_before_the_first_write);
+    let name = "newest_release_refuses_our_database_and_takes_a_lone_member_from_a_snapshot";
+    suite.on_ours(name, no_release.clone(), lone_member_goes_back);
 
     let skip =
         no_release.or_else(|| etcdctl().is_none().then(|| "no etcdctl installed".to_owned()));
@@ -101,15 +108,87 @@ async fn joins(ours: Server) {
     logs(&upgraded, READY).await;
 
     let seeds = cluster.directory().join("seeds");
-    std::fs::write(&seeds, upgraded.peer_url()).unwrap();
+    fs::write(&seeds, upgraded.peer_url()).unwrap();
     let third = cluster.joining_member("m3");
     let both = format!("{}\n{}", upgraded.peer_url(), cluster.members[0].peer_url());
     let old = &mut cluster.members[third];
     old.flags_mut().extra.push(format!("--join-seeds-file={}", seeds.display()));
     old.start();
     logs(old, NO_PASSWORD).await;
-    std::fs::write(&seeds, both).unwrap();
+    fs::write(&seeds, both).unwrap();
     logs(old, READY).await;
+}
+
+/// The upgraded member has no quorum, so it applies no entry.
+async fn rollback_before_the_first_write(ours: Server) {
+    let release = newest_release(&ours);
+    let mut cluster = Cluster::start(&release, ClusterConfig::of(3)).await;
+    cluster.client().put(put("key", "1")).await.unwrap();
+    hashes_agree(&cluster.clients()).await;
+    let index = cluster.follower().await;
+    let id = id_of(&cluster.members[index].client()).await;
+    stop(&mut cluster.members[index]).await;
+    cluster.members.iter_mut().filter(|member| member.pid().is_some()).for_each(Member::kill);
+
+    let member = &mut cluster.members[index];
+    let converted = member.data_dir().join("member/snap/state-00000000.db");
+    member.run_as(&ours);
+    member.start();
+    eventually("the database is converted", async || converted.exists().then_some(())).await;
+    member.kill();
+    member.run_as(&release);
+    cluster.members.iter_mut().for_each(Member::start);
+    cluster.all_ready().await;
+    assert_eq!(id_of(&cluster.members[index].client()).await, id);
+    assert!(!converted.exists(), "the next upgrade would find an outdated conversion");
+
+    cluster.client().put(put("key", "2")).await.unwrap();
+    restart_as(&mut cluster.members[index], &ours).await;
+    hashes_agree(&cluster.clients()).await;
+}
+
+async fn lone_member_goes_back(ours: Server) {
+    let release = newest_release(&ours);
+    let mut cluster = Cluster::start(&release, ClusterConfig::of(1)).await;
+    let snapshot = cluster.directory().join("snapshot.db");
+    let member = &mut cluster.members[0];
+    restart_as(member, &ours).await;
+    member.client().put(put("key", "after the upgrade")).await.unwrap();
+    stop(member).await;
+
+    let database = member.data_dir().join("member/snap");
+    let files = files_below(&database);
+    member.run_as(&release);
+    member.start();
+    assert!(!member.exits_within(WAIT_TIMEOUT).await.success());
+    logs(member, "has database format 5, which this release cannot read").await;
+    assert!(files_below(&database) == files, "the refused start has changed the database");
+
+    member.run_as(&ours);
+    member.start();
+    member.ready().await;
+    let mut save = quoratectl(&ours);
+    output(save.args(["--endpoints", &member.client_url(), "snapshot", "save"]).arg(&snapshot));
+    stop(member).await;
+    fs::remove_dir_all(member.data_dir()).unwrap();
+    member.run_as(&release);
+    restore_into(member, quoratectl(&release).args(["snapshot", "restore"]).arg(&snapshot)).await;
+    let read = pb::RangeRequest { key: "key".into(), ..Default::default() };
+    assert_eq!(member.client().range(read).await.unwrap().kvs[0].value, "after the upgrade");
+}
+
+/// The content of every file, except SQLite's write-ahead file, which any reader may create.
+fn files_below(directory: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
+    let mut files = BTreeMap::new();
+    for entry in fs::read_dir(directory).unwrap() {
+        let path = entry.unwrap().path();
+        if path.is_dir() {
+            files.extend(files_below(&path));
+        } else if path.extension().is_none_or(|extension| extension != "db-wal") {
+            files.insert(path.clone(), fs::read(&path).unwrap());
+        }
+    }
+    files
 }
 
 async fn there_and_back(first: Server, second: Server) {
@@ -133,7 +212,11 @@ async fn rolling_replacement(cluster: &mut Cluster, load: &Load, to: &Server) {
         let watched = cluster.members[(index + 1) % 3].client();
         let mut watch = watch_load(&watched, watched_revision + 1).await;
         load.more_acknowledged(WRITES_PER_STEP, WAIT_TIMEOUT).await;
-        restart_as(&mut cluster.members[index], to).await;
+        if version_of(to) == env!("CARGO_PKG_VERSION") {
+            restart_as(&mut cluster.members[index], to).await;
+        } else {
+            rejoin_as(cluster, index, to).await;
+        }
         for leader in [0, 2] {
             make_leader(cluster, leader).await;
             load.more_acknowledged(WRITES_PER_STEP, WAIT_TIMEOUT).await;
@@ -289,13 +372,36 @@ async fn snapshot_file(saver: Server, restorer: Server) {
     copy.client().put(put("next", "1")).await.unwrap();
 }
 
-async fn restart_as(member: &mut Member, server: &Server) {
+async fn stop(member: &mut Member) {
     member.terminate();
     let status = member.exits_within(WAIT_TIMEOUT).await;
     assert!(status.success(), "{} exited with {status}", member.name());
+}
+
+async fn restart_as(member: &mut Member, server: &Server) {
+    stop(member).await;
     member.run_as(server);
     member.start();
     member.ready().await;
+}
+
+/// Rolls a member back to a release that cannot read its data, as docs/guide/upgrade.md describes.
+async fn rejoin_as(cluster: &mut Cluster, index: usize, server: &Server) {
+    let seed = cluster.members[(index + 1) % cluster.members.len()].peer_url();
+    let member = &mut cluster.members[index];
+    stop(member).await;
+    output(Command::new(&server.path).args(["archive", "--data-dir"]).arg(member.data_dir()));
+    member.flags_mut().state = "existing";
+    member.flags_mut().extra.push(format!("--join-seeds={seed}"));
+    member.run_as(server);
+    member.start();
+    member.ready_within(WAIT_TIMEOUT).await;
+    let client = member.client();
+    eventually_within(WAIT_TIMEOUT, "the member votes again", async || {
+        let status = client.status(pb::Empty {}).await.ok()?;
+        (!status.is_learner).then_some(())
+    })
+    .await;
 }
 
 async fn make_leader(cluster: &Cluster, index: usize) {

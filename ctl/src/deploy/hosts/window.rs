@@ -1,7 +1,7 @@
 //! Refuses to upgrade or start a member that is older than the previous release. The members of this release would
-//! reject it as a peer.
+//! reject it as a peer. Also refuses to start a release on data that it cannot read.
 
-use health::{PREVIOUS_RELEASE, is_outdated};
+use health::{PREVIOUS_RELEASE, is_outdated, predates_history_files};
 
 use super::console::refuse_if_any;
 use super::deployment::{Deployment, Package};
@@ -18,7 +18,9 @@ pub fn check(deployment: &Deployment, survey: &Survey) -> Result<(), Failure> {
             Some(Package { fields: Some(fields), .. }) => Some(fields.version.as_str()),
             _ => report.facts.installation.version.as_deref(),
         };
-        problems.extend(problem(running, next).map(|line| format!("{}: {line}", report.host())));
+        let line = problem(running, next)
+            .or_else(|| unreadable_data(next?, report.facts.disks.has_history_files));
+        problems.extend(line.map(|line| format!("{}: {line}", report.host())));
     }
     refuse_if_any(&problems)
 }
@@ -43,6 +45,16 @@ fn problem(running: Option<&str>, next: Option<&str>) -> Option<String> {
     None
 }
 
+fn unreadable_data(next: &str, has_history_files: bool) -> Option<String> {
+    if !has_history_files || !predates_history_files(next) {
+        return None;
+    }
+    Some(format!(
+        "it would run Quorate {next}, which cannot read this member's database; name a newer package in {NAME}, or let \
+         each member rejoin as \"Roll back\" in docs/guide/upgrade.md describes"
+    ))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -55,6 +67,13 @@ mod tests {
             let start = problem(running, Some("0.5.0")).unwrap();
             assert!(start.starts_with("it would run Quorate 0.5.0"), "{start}");
         }
+    }
+
+    #[test]
+    fn previous_release_is_not_started_on_history_files() {
+        assert!(unreadable_data("0.6.0", true).unwrap().contains("cannot read"));
+        assert_eq!(unreadable_data("0.6.0", false), None);
+        assert_eq!(unreadable_data("0.7.0", true), None);
     }
 
     #[test]

@@ -3,6 +3,7 @@
 use std::process::Command;
 use std::time::Duration;
 
+use json_types::phrases::CANNOT_CONVERT;
 use juju::{Level, Status};
 use release::{ReleaseId, Releases};
 
@@ -103,6 +104,7 @@ impl Executor<'_> {
         if self.stored.running.is_none() {
             removal::clear_removed_units(self.unit, self.facts, &run.claim.owner)?;
         }
+        self.keep_release_of_data(&run.settings)?;
         if is_ready(self.facts.agent.as_ref()) {
             self.stored.is_proven = true;
         }
@@ -177,7 +179,10 @@ impl Executor<'_> {
             Ok(finished) => {
                 let reason = finished.reason();
                 let reason = reason.trim_start_matches("quorate: ");
-                let line = if self.is_only_the_release_new(settings, &release.id) {
+                let line = if reason.starts_with(CANNOT_CONVERT) {
+                    self.unit.log(Level::Warning, reason);
+                    MemberText::NoSpaceForConversion { release: id }.to_string()
+                } else if self.is_only_the_release_new(settings, &release.id) {
                     MemberText::ReleaseRejectsSettings { release: id, reason, remedy }.to_string()
                 } else {
                     options::refusal(reason, &settings.options)
@@ -328,10 +333,15 @@ impl Executor<'_> {
         self.prepare_machine(&run.settings)?;
         self.unit.service().start()?;
         outcome.service = Some(ServiceState::Up);
-        outcome.agent = self.wait_ready(ready_max)?;
+        outcome.agent = self.wait_converted_and_ready(&run.settings, ready_max)?;
         let is_ready = is_ready(outcome.agent.as_ref());
         if !is_ready && decide::can_roll_back(self.facts, wanted) {
-            return self.roll_back(run, wanted, outcome);
+            if self.stop_for_rollback(&run.settings)? {
+                return self.roll_back(run, wanted, outcome);
+            }
+            // The other units may follow once this member is ready.
+            let change = self.change(&run.settings, wanted);
+            self.stored.leftover_locks = Some(LeftoverLocks { change });
         }
         let was_proven = self.stored.is_proven && self.stored.running.as_ref() == Some(wanted);
         self.stored.is_proven = is_ready || was_proven;
@@ -342,6 +352,7 @@ impl Executor<'_> {
         Ok(outcome)
     }
 
+    /// Starts the stopped member with the last good generation.
     fn roll_back(
         &mut self,
         run: &Run,
@@ -349,7 +360,6 @@ impl Executor<'_> {
         mut outcome: Outcome,
     ) -> Result<Outcome, Error> {
         let Some(last) = self.stored.running.clone() else { return Ok(outcome) };
-        self.unit.service().stop()?;
         let taken = self.taken_ports(&run.settings);
         let text = if !taken.is_empty() {
             MemberText::RolledBackForPorts(&taken)
@@ -383,7 +393,7 @@ impl Executor<'_> {
         Ok(outcome)
     }
 
-    fn wait_ready(&self, time_max: Duration) -> Result<Option<AgentStatus>, Error> {
+    pub(super) fn wait_ready(&self, time_max: Duration) -> Result<Option<AgentStatus>, Error> {
         Ok(restart::wait_ready(self.unit, time_max)?)
     }
 }

@@ -3,6 +3,7 @@
 //! A hook must never bootstrap a cluster before Juju has committed the choice of the bootstrap unit, start a member that has
 //! left, or remove a member merely because a request failed.
 
+mod conversion;
 pub(crate) mod decide;
 pub(crate) mod defaults;
 mod execute;

@@ -41,6 +41,10 @@ impl Executor<'_> {
         if let Some(line) = self.outdated_release(wanted)? {
             return Ok(ChangeVerdict::Refuse(line));
         }
+        if let Some(version) = self.version_older_than_data(&wanted.release, settings)? {
+            let text = MemberText::ReleaseOlderThanData { version: &version };
+            return Ok(ChangeVerdict::Refuse(text.to_string()));
+        }
         if let Some(refused) = &self.stored.refused
             && self.is_still_refused(refused, settings, wanted)
         {

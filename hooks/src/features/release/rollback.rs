@@ -48,6 +48,15 @@ pub fn roll_back_release(unit: &Unit) -> Result<RollbackOutcome, Error> {
             previous.id
         )));
     }
+    if let Some(data_dir) = &stored.data_dir
+        && let Some(version) = unit.version_older_than_data(&previous, data_dir)
+    {
+        return Ok(RollbackOutcome::Refused(format!(
+            "the previous release {} is Quorate {version}, which cannot read this member's database: \
+             set bin-source and source-sum to that release, then replace each unit with a new one",
+            previous.id
+        )));
+    }
     let status = unit.agent().status()?;
     let has_other_members =
         status.is_some_and(|status| status.state == State::Member && status.members.len() > 1);

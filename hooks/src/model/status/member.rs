@@ -57,6 +57,13 @@ pub(crate) enum MemberText<'a> {
         version: &'a str,
         remedy: &'a str,
     },
+    /// The configured release cannot read the member's database.
+    ReleaseOlderThanData {
+        version: &'a str,
+    },
+    NoSpaceForConversion {
+        release: &'a str,
+    },
     PortsInUse(&'a [u16]),
     PortOpenedByOtherUnit(u16),
     RolledBackForPorts(&'a [u16]),
@@ -130,6 +137,14 @@ impl fmt::Display for MemberText<'_> {
             Self::ReleaseOutdated { version, remedy } => {
                 write!(f, "Quorate {version} is older than {PREVIOUS_RELEASE}, which this charm needs: {remedy}")
             }
+            Self::ReleaseOlderThanData { version } => write!(
+                f,
+                "Quorate {version} cannot read this member's database: add a new unit, then remove this one"
+            ),
+            Self::NoSpaceForConversion { release } => write!(
+                f,
+                "release {release} lacks the disk space to convert the database: free disk space"
+            ),
             Self::PortsInUse(ports) => write!(
                 f,
                 "port {} is in use by another program: stop that program or change the option",

@@ -135,6 +135,7 @@ fn member(names: &Names) -> Texts {
                 ExtraArgsRejected { reason: &format!("invalid value {:?} for flag --max-wals: {expected}", names.value) },
                 ReleaseRejectsSettings { release, reason, remedy }, ReleaseUnusable { release, error, remedy },
                 MemberOutdated { unit, version: "0.5.0" }, ReleaseOutdated { version: "0.5.0", remedy },
+                ReleaseOlderThanData { version: "0.6.0" }, NoSpaceForConversion { release },
                 PortsInUse(ports), PortOpenedByOtherUnit(23790), RolledBackForPorts(ports), OptionsRolledBack,
                 ReleaseRolledBack { release, remedy }, TrialInconclusive, OptionsFailedOn { unit },
                 ReleaseFailedOn { release, unit, remedy }, CannotLeave { serving: 1, voters: 3, fault: None },

@@ -31,7 +31,7 @@ step_hosts_are_adopted_and_upgraded() {
     no_write_failed
     as_root member list | diff members -
     test "$(cluster status | grep -cE "(leader|follower) +${version%-*}")" = 3
-    with_key package earlier.deb changes_nothing refuses "is downgraded from $version to $(<earlier.version)" cluster up
+    with_key package earlier.deb changes_nothing refuses "cannot read this member's database" cluster up --yes
     mkdir -p outdated/DEBIAN
     dpkg-deb --field earlier.deb | sed 's/^Version: .*/Version: 0.5.0/' >outdated/DEBIAN/control
     dpkg-deb --build outdated

@@ -63,6 +63,8 @@ pub struct Disks {
     pub etc_free_bytes: u64,
     /// Also set if the data directory is unreadable.
     pub has_database: bool,
+    /// The database has a format that release 0.6 cannot read.
+    pub has_history_files: bool,
     pub has_local_backups: bool,
 }
 
@@ -146,14 +148,16 @@ impl Remote {
     async fn disks(&self) -> Result<Disks, Failure> {
         let snap = format!("{DATA}/member/snap/");
         let databases = Command::new(&["find", &snap, "-name", "state-*.db", "-o", "-name", "db"]);
+        let entries = Command::new(&["ls", &snap]);
         let backups = Command::new(&["find", "-H", LOCAL_STORE, "-type", "f", "-print", "-quit"]);
-        let [data, etc, databases, backups] =
-            self.query([df(DATA), df(ETC), databases, backups]).await?;
+        let [data, etc, databases, entries, backups] =
+            self.query([df(DATA), df(ETC), databases, entries, backups]).await?;
         let is_unreadable = !databases.is_success() && !databases.is_not_found();
         Ok(Disks {
             data_free_bytes: self.parse_free_bytes(&data)?,
             etc_free_bytes: self.parse_free_bytes(&etc)?,
             has_database: is_unreadable || !databases.stdout.is_empty(),
+            has_history_files: health::has_history_files(&Vec::from_iter(entries.stdout.lines())),
             has_local_backups: !backups.stdout.is_empty(),
         })
     }

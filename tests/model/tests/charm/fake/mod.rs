@@ -7,6 +7,7 @@
 mod admin;
 mod cluster;
 mod conditions;
+pub mod database;
 mod member;
 mod quoratectl;
 mod restore;
@@ -42,6 +43,11 @@ const TICK: Duration = Duration::from_millis(400);
 pub const CRASHING: &str = "crashes at its start";
 pub const NEVER_READY: &str = "never becomes ready";
 pub const OUTDATED: &str = "is release 0.5";
+pub const PREVIOUS: &str = "is release 0.6";
+pub const CONVERTS_SLOWLY: &str = "takes minutes to convert the database";
+pub const CONVERTS_BUT_NEVER_READY: &str = "converts the database, and never becomes ready";
+pub const WRITES_BUT_NEVER_READY: &str =
+    "writes to the converted database, and never becomes ready";
 
 /// The fakes of one model.
 #[derive(Debug)]
@@ -294,8 +300,11 @@ impl World {
                 self.admin(Path::new(socket), words)
             }
             ("quorate", ["--version"]) => {
-                let is_outdated = fs::read_to_string(&call.program).ok()? == OUTDATED;
-                let version = if is_outdated { "0.5.0" } else { env!("CARGO_PKG_VERSION") };
+                let version = match fs::read_to_string(&call.program).ok()?.as_str() {
+                    OUTDATED => "0.5.0",
+                    PREVIOUS => "0.6.0",
+                    _ => env!("CARGO_PKG_VERSION"),
+                };
                 let stdout = format!("etcd Version: 3.7.1\nquorate Version: {version}\n");
                 Answer { stdout, ..Answer::default() }
             }

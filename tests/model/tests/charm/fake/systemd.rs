@@ -8,7 +8,10 @@ use std::time::Duration;
 use model::Answer;
 
 use super::member::{Member, State};
-use super::{CRASHING, NEVER_READY, World, failure};
+use super::{
+    CONVERTS_BUT_NEVER_READY, CRASHING, NEVER_READY, WRITES_BUT_NEVER_READY, World, database,
+    failure,
+};
 
 /// `RestartSec` of the member's service.
 const RESTART_DELAY: Duration = Duration::from_secs(1);
@@ -135,13 +138,17 @@ impl World {
             }
             let program = service.values("ExecStart").next().unwrap().split(' ').next().unwrap();
             let program = fs::read_to_string(program).ok().filter(|content| content != CRASHING);
+            let variables = service.variables();
+            if let (Some(content), Some(data_dir)) = (&program, variables.get("ETCD_DATA_DIR"))
+                && !database::open(content, Path::new(data_dir))
+            {
+                continue;
+            }
             let member = program.and_then(|content| {
-                Member::start(
-                    service.variables(),
-                    &self.addresses[&name.0],
-                    self.now,
-                    content == NEVER_READY,
-                )
+                let is_never_ready =
+                    [NEVER_READY, CONVERTS_BUT_NEVER_READY, WRITES_BUT_NEVER_READY]
+                        .contains(&content.as_str());
+                Member::start(variables, &self.addresses[&name.0], self.now, is_never_ready)
             });
             match member.filter(|member| {
                 !member.listeners().any(|(_, host, port)| self.is_port_taken(host, port))

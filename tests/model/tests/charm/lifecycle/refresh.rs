@@ -54,7 +54,8 @@ pub fn under_writes(version: Version, earlier: &Path) {
 }
 
 /// An application without options keeps plain HTTP, also on a unit that is added afterwards. One with only `tls=true` now
-/// demands certificates, and its related application keeps working. Both can return to the earlier charm.
+/// demands certificates, and its related application keeps working. The earlier charm's release cannot read an upgraded
+/// member's data, so it runs again only on new units.
 pub fn without_options(version: Version, earlier: &Path) {
     let juju = Workstation::new(version, 88);
     juju.fetch(earlier, "earlier.charm");
@@ -65,7 +66,8 @@ pub fn without_options(version: Version, earlier: &Path) {
     };
     let refresh = |charm: &str| juju.run(&format!("juju refresh etcd --path {charm}\njuju status"));
     let stranger = |scheme| {
-        Gateway::anonymous(format!("{scheme}://{}:2379", juju.address("etcd/0"))).version()
+        let (unit, _) = juju.units().pop_first().unwrap();
+        Gateway::anonymous(format!("{scheme}://{}:2379", juju.address(&unit))).version()
     };
     refresh(CHARM);
     juju.run("juju add-unit etcd\njuju status");
@@ -73,20 +75,49 @@ pub fn without_options(version: Version, earlier: &Path) {
     assert!(stranger("http").is_ok() && !member_settings(&juju, "etcd/1").contains("https"));
     juju.run("juju exec --unit etcd/1 -- quoratectl put key kept");
 
-    refresh("./earlier.charm");
+    refresh_back(&juju);
+    replace_unit(&juju, "etcd/0", "etcd/2");
+    replace_unit(&juju, "etcd/1", "etcd/3");
+    juju.becomes_healthy();
+    assert_eq!(refreshed_members(&juju), 0);
     juju.run("juju config etcd tls=true tls-grace=0");
     juju.settle("only TLS is served", || stranger("http").is_err() && stranger("https").is_ok());
     juju.becomes_healthy();
-    let related = client("etcd/1");
+    let related = client("etcd/3");
     refresh(CHARM);
     juju.settle("certificates are demanded", || stranger("https").is_err());
     juju.becomes_healthy();
     assert_eq!(related.get("key"), "kept");
 
     juju.run("juju config etcd client-cert-auth=true");
-    refresh("./earlier.charm");
+    refresh_back(&juju);
     assert!(stranger("https").is_err());
-    assert_eq!(["etcd/0", "etcd/1"].map(|unit| client(unit).get("key")), ["kept"; 2]);
+    assert_eq!(["etcd/2", "etcd/3"].map(|unit| client(unit).get("key")), ["kept"; 2]);
+}
+
+/// Refreshes to the earlier charm, which tries its release, and then returns to this one.
+fn refresh_back(juju: &Workstation) {
+    juju.run("juju refresh etcd --path ./earlier.charm");
+    juju.settle("the earlier release has failed, and all members serve again", || {
+        let units = juju.units();
+        let has_failed = units.values().any(|shown| {
+            shown["workload-status"]["message"].to_string().contains("did not become ready")
+        });
+        has_failed && units.keys().all(|unit| is_serving_voter(juju, unit))
+    });
+    assert_eq!(refreshed_members(juju), juju.units().len());
+}
+
+fn replace_unit(juju: &Workstation, old: &str, new: &str) {
+    juju.run("juju add-unit etcd");
+    juju.settle("the new unit votes", || is_serving_voter(juju, new));
+    juju.run(&format!("juju remove-unit {old}"));
+    juju.settle("the old unit is gone", || !juju.units().contains_key(old));
+}
+
+fn is_serving_voter(juju: &Workstation, unit: &str) -> bool {
+    let status = juju.admin(unit, "status");
+    status["is_ready"] == true && status["is_learner"] != true
 }
 
 /// Returns the client of the relation `db`.

@@ -8,7 +8,10 @@ use serde_json::json;
 
 use super::{UNIT, healthy};
 use crate::common::{APP, Etcd, Suite};
-use crate::fake::{CRASHING, NEVER_READY, OUTDATED, failure};
+use crate::fake::{
+    CONVERTS_BUT_NEVER_READY, CONVERTS_SLOWLY, CRASHING, NEVER_READY, OUTDATED, PREVIOUS,
+    WRITES_BUT_NEVER_READY, database, failure,
+};
 
 const HEALTHY: &str = "active: Healthy with 1 known peer";
 const WORKING: &str = "works";
@@ -24,6 +27,12 @@ pub fn add(suite: &mut Suite<'_>) {
         no_member_is_upgraded_beside_an_outdated_member,
         outdated_member_that_is_down_starts_with_its_own_release,
         rollback_to_an_outdated_release_is_refused,
+        slow_conversion_is_not_rolled_back,
+        failed_upgrade_is_rolled_back_only_before_its_first_write,
+        interrupted_upgrade_never_falls_back_to_a_release_that_cannot_read_the_data,
+        previous_release_runs_only_on_new_units_after_a_conversion,
+        rollback_to_a_release_that_cannot_read_the_data_is_refused,
+        member_is_not_stopped_without_disk_space_for_the_conversion,
         source_that_fails_blocks_and_is_retried_later,
         release_of_etcd_is_named_with_what_to_reset,
         attached_release_runs_only_with_its_checksum_and_is_rarely_fetched,
@@ -120,7 +129,7 @@ fn no_member_is_upgraded_beside_an_outdated_member() {
 fn outdated_member_that_is_down_starts_with_its_own_release() {
     let etcd = healthy(1);
     let before = running(&etcd);
-    make_outdated(&etcd, "current");
+    replace_program(&etcd, "current", OUTDATED);
     etcd.answer("quorate admin", Some(failure(3, "no process listens on the socket")));
     choose(&etcd, WORKING);
     etcd.assert_shows(UNIT, "runs Quorate 0.5.0: upgrade through");
@@ -130,7 +139,7 @@ fn outdated_member_that_is_down_starts_with_its_own_release() {
 fn rollback_to_an_outdated_release_is_refused() {
     let etcd = healthy(1);
     choose(&etcd, WORKING);
-    make_outdated(&etcd, "previous");
+    replace_program(&etcd, "previous", OUTDATED);
     let starts = etcd.calls("systemctl start");
     let refusal = etcd.model.run_action(UNIT, "rollback-release", &json!({})).unwrap().message;
     assert!(refusal.contains("is Quorate 0.5.0, and this charm needs 0.6"), "{refusal}");
@@ -138,12 +147,91 @@ fn rollback_to_an_outdated_release_is_refused() {
 }
 
 /// Replaces the program of the unpacked release behind `link`.
-fn make_outdated(etcd: &Etcd, link: &str) {
+fn replace_program(etcd: &Etcd, link: &str, content: &str) {
     let program = etcd.path(&format!("opt/quorate/etcd-0/{link}/quorate"));
     let permissions = fs::metadata(&program).unwrap().permissions();
     fs::remove_file(&program).unwrap();
-    fs::write(&program, OUTDATED).unwrap();
+    fs::write(&program, content).unwrap();
     fs::set_permissions(&program, permissions).unwrap();
+}
+
+/// One unit, whose bundled release and database are those of 0.6.
+fn on_previous_release() -> Etcd {
+    let etcd = healthy(1);
+    replace_program(&etcd, "current", PREVIOUS);
+    database::write_old(&etcd.data_dir(UNIT));
+    etcd
+}
+
+fn slow_conversion_is_not_rolled_back() {
+    let etcd = on_previous_release();
+    let began = etcd.model.elapsed();
+    choose(&etcd, CONVERTS_SLOWLY);
+    assert!(etcd.model.elapsed() - began > Duration::from_secs(100));
+    etcd.assert_shows(UNIT, HEALTHY);
+    assert_eq!((running(&etcd).as_str(), etcd.calls("systemctl start")), (OFFERED, 1));
+}
+
+fn failed_upgrade_is_rolled_back_only_before_its_first_write() {
+    let etcd = on_previous_release();
+    choose(&etcd, CONVERTS_BUT_NEVER_READY);
+    etcd.assert_shows(UNIT, "did not become ready and was rolled back");
+
+    let etcd = on_previous_release();
+    choose(&etcd, WRITES_BUT_NEVER_READY);
+    etcd.update();
+    assert_eq!((running(&etcd).as_str(), etcd.calls("systemctl stop")), (OFFERED, 1));
+}
+
+fn interrupted_upgrade_never_falls_back_to_a_release_that_cannot_read_the_data() {
+    let etcd = on_previous_release();
+    etcd.answer("systemctl start", Some(failure(1, "Failed to start")));
+    etcd.model
+        .set_config(APP, &[("bin-source", "http://x/y"), ("source-sum", &offer(&etcd, WORKING))])
+        .unwrap();
+    etcd.next_failure();
+    database::write_converted(&etcd.data_dir(UNIT));
+    etcd.answer("systemctl start", None);
+    choose_bundled(&etcd);
+    etcd.assert_shows(UNIT, "Quorate 0.6.0 cannot read this member's database");
+    assert_eq!(running(&etcd), OFFERED);
+}
+
+fn previous_release_runs_only_on_new_units_after_a_conversion() {
+    let etcd = healthy(1);
+    etcd.store().put("key", "value");
+    database::write_converted(&etcd.data_dir(UNIT));
+    choose(&etcd, PREVIOUS);
+    etcd.assert_shows(UNIT, "blocked: Quorate 0.6.0 cannot read this member's database");
+    assert_eq!(etcd.calls("systemctl stop"), 0);
+    let added = etcd.model.add_units(APP, 1, &[]).unwrap().remove(0);
+    etcd.settle("the new unit is a member", |etcd| etcd.member_names(UNIT).len() == 2);
+    etcd.model.remove_unit(UNIT).unwrap();
+    etcd.becomes_healthy();
+    assert_eq!(etcd.units(), [added]);
+    assert_eq!(etcd.store().get("key").as_deref(), Some("value"));
+}
+
+fn rollback_to_a_release_that_cannot_read_the_data_is_refused() {
+    let etcd = on_previous_release();
+    choose(&etcd, WORKING);
+    database::write_converted(&etcd.data_dir(UNIT));
+    etcd.forget_calls();
+    let refusal = etcd.model.run_action(UNIT, "rollback-release", &json!({})).unwrap().message;
+    assert!(refusal.contains("is Quorate 0.6.0, which cannot read"), "{refusal}");
+    assert_eq!((running(&etcd).as_str(), etcd.calls("systemctl stop")), (OFFERED, 0));
+}
+
+fn member_is_not_stopped_without_disk_space_for_the_conversion() {
+    let etcd = healthy(1);
+    let line = "quorate: cannot convert the database: snap has 1 MiB of free disk space";
+    etcd.answer("quorate check", Some(failure(1, line)));
+    choose(&etcd, WORKING);
+    etcd.assert_shows(UNIT, "lacks the disk space to convert the database");
+    assert_eq!(etcd.calls("systemctl stop"), 0);
+    etcd.answer("quorate check", None);
+    etcd.update();
+    assert_eq!(running(&etcd), OFFERED);
 }
 
 fn source_that_fails_blocks_and_is_retried_later() {
