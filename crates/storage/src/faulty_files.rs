@@ -33,8 +33,6 @@ struct State {
     refuse_durable_writes: bool,
     /// Bytes by which files may still grow.
     room: Option<u64>,
-    /// A removed file adds its length to `room`.
-    reclaims_removed_files: bool,
 }
 
 #[derive(Clone, Default)]
@@ -84,10 +82,6 @@ impl Faulty {
 
     pub fn set_free_space(&self, bytes: Option<u64>) {
         self.0.lock().room = bytes;
-    }
-
-    pub fn reclaim_removed_files(&self) {
-        self.0.lock().reclaims_removed_files = true;
     }
 
     /// The file system as it is found after a power failure.
@@ -217,12 +211,7 @@ impl Fs for Faulty {
     fn remove(&self, path: &Path) -> io::Result<()> {
         let mut state = self.0.lock();
         state.step()?;
-        let number = state.names.remove(path).ok_or(io::ErrorKind::NotFound)?;
-        if state.reclaims_removed_files {
-            let bytes = state.inodes[number].live.len() as u64;
-            state.room = state.room.map(|room| room + bytes);
-        }
-        Ok(())
+        state.names.remove(path).map(drop).ok_or(io::ErrorKind::NotFound.into())
     }
 
     fn sync_dir(&self, _: &Path) -> io::Result<()> {

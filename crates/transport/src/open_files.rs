@@ -19,10 +19,10 @@ const PEERS_MAX: usize = 1024;
 const PROBES_MIN: usize = 4;
 const PROBES_MAX: usize = 64;
 
-/// Descriptors of a member that are not incoming connections: log segments, database files,
+/// Descriptors of a member that are not incoming connections: log segments, history files,
 /// snapshots, outgoing peer connections, listeners and the one connection that waits at each, the admin socket.
 const MEMBER_FILES_MIN: usize = 160;
-const MEMBER_FILES_MAX: usize = 1024;
+const MEMBER_FILES_MAX: usize = 8192;
 
 /// Descriptors of a proxy that are not incoming connections.
 const PROXY_FILES: usize = 64;
@@ -85,7 +85,7 @@ pub fn slots() -> Slots {
 
 impl Slots {
     fn for_member(limit: usize, cores: usize) -> Self {
-        let files = (limit / 16).clamp(MEMBER_FILES_MIN, MEMBER_FILES_MAX) + FILES_PER_CORE * cores;
+        let files = (limit / 8).clamp(MEMBER_FILES_MIN, MEMBER_FILES_MAX) + FILES_PER_CORE * cores;
         let peers = (limit / 16).clamp(PEERS_MIN, PEERS_MAX);
         let probes = (limit / 128).clamp(PROBES_MIN, PROBES_MAX);
         // A very low limit cannot cover the reserve, and must still serve some clients.

@@ -63,7 +63,7 @@ fn exercise(directory: &Path, catalogue: &Catalogue) -> Result<(), HistoryFilesE
     history.defragment();
     while matches!(
         history.clean(CleanerMode::Normal)?,
-        CleanerStatus::Working | CleanerStatus::Copying
+        CleanerStatus::Working | CleanerStatus::UsingDisk
     ) {}
     assert_eq!(scan(&history)?, rows);
     Ok(())

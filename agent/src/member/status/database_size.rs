@@ -1,7 +1,7 @@
 //! The database sizes that Status, the metrics and the status page report.
 //!
 //! etcd's alerts and defragmentation controllers divide the size by the quota, and the size in use by the size. Our
-//! quota counts keys and values, while the file also holds SQLite's overhead, which depends on the size of the
+//! quota counts keys and values, while the files also hold their own overhead, which depends on the size of the
 //! values and which no defragmentation removes. Both sizes are therefore given in the quota's terms.
 
 use crate::member::handle::Member;
@@ -17,7 +17,7 @@ pub struct DatabaseSize {
     pub in_use_bytes: u64,
     /// `dbSize`: exceeds `in_use_bytes` by the share of the file that a defragmentation would release.
     pub total_bytes: u64,
-    /// The database file as of its last commit, without SQLite's write-ahead file.
+    /// The database's files as of the last commit, without SQLite's write-ahead file.
     pub file_bytes: u64,
 }
 
@@ -25,15 +25,15 @@ impl DatabaseSize {
     /// Reads the current sizes, without blocking.
     pub fn of(member: &Member) -> Self {
         let backend = member.node.backend();
-        Self::new(member.applied.bytes_in_use(), backend.size_bytes(), backend.free_page_bytes())
+        Self::new(member.applied.bytes_in_use(), backend.size_bytes(), backend.reclaimable_bytes())
     }
 
-    fn new(data_bytes: u64, file_bytes: u64, free_page_bytes: u64) -> Self {
+    fn new(data_bytes: u64, file_bytes: u64, reclaimable_bytes: u64) -> Self {
         let in_use_bytes = EMPTY_BYTES + data_bytes;
-        // The used pages can be smaller than the data, through compression or until the next commit. Free pages are never scaled up.
-        let used_page_bytes = file_bytes.saturating_sub(free_page_bytes).max(in_use_bytes);
+        // The live rows can be smaller than the data, through compression or until the next commit. Compacted rows are never scaled up.
+        let live_bytes = file_bytes.saturating_sub(reclaimable_bytes).max(in_use_bytes);
         let free_bytes =
-            u128::from(free_page_bytes) * u128::from(in_use_bytes) / u128::from(used_page_bytes);
+            u128::from(reclaimable_bytes) * u128::from(in_use_bytes) / u128::from(live_bytes);
         Self { in_use_bytes, total_bytes: in_use_bytes + free_bytes as u64, file_bytes }
     }
 }

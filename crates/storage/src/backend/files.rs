@@ -199,7 +199,11 @@ pub(super) fn remove_state(directory: &Path, number: u64) -> Result<(), BackendE
         beside.push(suffix);
         remove(Path::new(&beside))?;
     }
-    remove_history(&history_path(directory, number))
+    // NFS keeps a file that a reader has open, and with it the directory. The next start removes both.
+    if let Err(error) = remove_history(&history_path(directory, number)) {
+        tracing::warn!(%error, "cannot remove the history of a replaced database");
+    }
+    Ok(())
 }
 
 /// The write-ahead file beside a database file.

@@ -7,7 +7,7 @@ use super::error::BackendError;
 use super::files;
 use super::schema::tables::Tables;
 use super::schema::{self, catalogue};
-use crate::history::{Catalogue, HistoryFiles, HistoryOptions, HistoryRow};
+use crate::history::{Catalogue, HistoryFiles, HistoryFilesError, HistoryOptions, HistoryRow};
 
 /// Bytes that one fsync of the history covers. The raft logs on the same disk wait for about as much I/O.
 const SYNC_BYTES: usize = 8 << 20;
@@ -45,7 +45,7 @@ impl IncomingDatabase {
         &mut self,
         rows: impl IntoIterator<Item = HistoryRow<'a>>,
     ) -> Result<(), BackendError> {
-        Ok(self.history.append(rows)?)
+        self.history.append(rows).map_err(classified)
     }
 
     /// Writes to the tables.
@@ -59,7 +59,7 @@ impl IncomingDatabase {
 
     /// Commits, closes and syncs the database.
     pub fn finish(mut self) -> Result<IncomingFiles, BackendError> {
-        let listed = self.history.sync()?;
+        let listed = self.history.sync().map_err(classified)?;
         self.write(|tables| {
             catalogue::write(tables, &Catalogue::default(), &listed)?;
             tables.commit()
@@ -70,6 +70,16 @@ impl IncomingDatabase {
         let synced = fs::File::open(path).and_then(|file| file.sync_all());
         synced.map_err(|error| BackendError::syncing(path, &error))?;
         Ok(files)
+    }
+}
+
+/// NFS reports a full disk only at an fsync. The active database cannot go on after that, but a new one is discarded anyway.
+fn classified(error: HistoryFilesError) -> BackendError {
+    match error {
+        HistoryFilesError::Io { path, source, .. } if host::files::is_full(&source) => {
+            BackendError::DiskFull { path }
+        }
+        error => error.into(),
     }
 }
 

@@ -116,6 +116,9 @@ impl Writer {
             appended = self.database.history.last_revision();
             if !has_freed_space {
                 self.shorten_log()?;
+                self.shared
+                    .progress
+                    .step_over(self.shared.reclaimable_bytes.load(Ordering::Relaxed));
                 self.database.history.release_space()?;
             } else if self.shared.queue.pause(FULL_RETRY) {
                 return Ok(false);

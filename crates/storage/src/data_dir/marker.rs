@@ -122,6 +122,7 @@ mod tests {
     use tempfile::TempDir;
 
     use super::*;
+    use crate::backend::tests::{batch, flush, row};
     use crate::data_dir::{DataDir, disk};
     use crate::{Backend, BackendOptions, Log, LogOptions, StagedDir};
 
@@ -144,10 +145,14 @@ mod tests {
         let segment = files(data.log_directory()).find(is_segment).unwrap();
         fs::set_permissions(segment, fs::Permissions::from_mode(0o644)).unwrap();
         data.open_log(None, LogOptions::new("")).unwrap().0.close();
-        let _open = Backend::open(BackendOptions::new(data.database_directory())).unwrap();
+        let backend = Backend::open(BackendOptions::new(data.database_directory())).unwrap();
+        backend.enqueue(batch(1, vec![row(2, 10)]));
+        flush(&backend);
         let identity = place.path().join("member/identity");
         let data_files = files(data.log_directory()).filter(is_segment);
-        for file in data_files.chain(files(data.database_directory())).chain([identity]) {
+        let history = files(data.database_directory().join("history-00000001"));
+        let database = files(data.database_directory()).filter(|path| path.is_file());
+        for file in data_files.chain(database).chain(history).chain([identity]) {
             let mode = fs::metadata(&file).unwrap().permissions().mode();
             assert_eq!(mode & 0o007, 0, "{}", file.display());
         }

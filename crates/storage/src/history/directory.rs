@@ -105,13 +105,13 @@ impl Directory {
         unlisted.filter(|file| Arc::strong_count(file) > 1).map(|file| file.number)
     }
 
-    /// Removes the oldest dropped file that neither a start nor a reader can need. Returns whether there was one.
-    pub fn remove_unused(&mut self) -> Result<bool> {
+    /// Removes the oldest dropped file that neither a start nor a reader can need. Returns its length.
+    pub fn remove_unused(&mut self) -> Result<Option<u64>> {
         // No reader can get a reference once the last one is gone.
         let unused = self.unlisted().find(|(_, file)| Arc::strong_count(file) == 1);
-        let Some(place) = unused.map(|(place, _)| place) else { return Ok(false) };
+        let Some(place) = unused.map(|(place, _)| place) else { return Ok(None) };
         let dropped = self.dropped.remove(place);
-        self.remove(&dropped.file.path).map(|()| true)
+        self.remove(&dropped.file.path).map(|()| Some(dropped.file.disk_bytes()))
     }
 
     /// The length of all dropped files.

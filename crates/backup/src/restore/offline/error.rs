@@ -40,6 +40,9 @@ pub enum OfflineError {
     /// The operation requires etcd's database format, but this is a Quorate data directory.
     #[error("{} is a Quorate data directory, not an etcd one; use snapshot save to get a file in etcd's format", .0.display())]
     NotEtcdFormat(PathBuf),
+    /// An earlier release wrote the database, and no member has converted it yet.
+    #[error("{} has the database format of an earlier release; defragment it with that release, or start the member, whose conversion leaves no free pages", .0.display())]
+    OlderFormat(PathBuf),
     /// There is no bucket of that name.
     #[error("bucket {0:?} does not exist; see list-bucket")]
     NoBucket(String),

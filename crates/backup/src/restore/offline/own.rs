@@ -18,6 +18,10 @@ pub(super) fn is_quorate_dir(path: &Path) -> bool {
 }
 
 pub(super) fn defragment(data_dir: &Path) -> Result<(), OfflineError> {
+    // A conversion would be undone when the database is closed.
+    if Backend::conversion_bytes(&data_dir.join("member/snap"))?.is_some() {
+        return Err(OfflineError::OlderFormat(data_dir.to_owned()));
+    }
     with_database(data_dir, |backend| {
         let (done, finished) = mpsc::sync_channel(1);
         backend.shrink(Box::new(move |outcome| drop(done.send(outcome))));

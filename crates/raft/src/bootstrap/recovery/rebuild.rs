@@ -142,7 +142,10 @@ impl Survivor {
     /// # Errors
     /// [`RecoverError::NoDiskSpace`], with the number of missing bytes.
     pub fn check_disk_space(&self) -> Result<(), RecoverError> {
-        match self.directory.missing_space_bytes(self.database.bytes) {
+        // The copy of an older database is converted too. If it cannot be read, the copying says so.
+        let conversion = Backend::conversion_bytes(&self.directory.database_directory());
+        let needed_bytes = self.database.bytes + conversion.ok().flatten().unwrap_or(0);
+        match self.directory.missing_space_bytes(needed_bytes) {
             0 => Ok(()),
             missing_bytes => {
                 Err(RecoverError::NoDiskSpace { path: self.path.clone(), missing_bytes })

@@ -238,7 +238,7 @@ impl Backend {
     }
 
     /// The part of [`Self::size_bytes`] that [`Self::shrink`] would release, as of the last commit.
-    pub fn free_page_bytes(&self) -> u64 {
+    pub fn reclaimable_bytes(&self) -> u64 {
         self.0.shared.reclaimable_bytes.load(Ordering::Relaxed)
     }
 

@@ -45,9 +45,9 @@ fn shrunk_database_has_no_compacted_rows_and_no_wal() {
     let backend = open(&temporary);
     fill(&backend, 1..=2_000);
     remove(&backend, (1..=2_000).step_by(10));
-    assert!(backend.free_page_bytes() > 790_000);
+    assert!(backend.reclaimable_bytes() > 790_000);
     assert_eq!(shrink(&backend), Some(LogPosition::new(1, 1_001)));
-    assert_eq!(backend.free_page_bytes(), 0);
+    assert_eq!(backend.reclaimable_bytes(), 0);
     assert!(files_bytes(&temporary) < 7_400_000);
     assert_eq!(std::fs::metadata(files::wal_path(&backend.generation().path)).unwrap().len(), 0);
     assert_eq!(scan(&open(&image(&temporary)), 1, i64::MAX).len(), 1_800);

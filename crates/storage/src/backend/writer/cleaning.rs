@@ -78,7 +78,7 @@ impl Writer {
             self.shared.progress.step();
             match self.database.history.clean(mode)? {
                 CleanerStatus::Working => {}
-                CleanerStatus::Copying if copies_left > 1 => copies_left -= 1,
+                CleanerStatus::UsingDisk if copies_left > 1 => copies_left -= 1,
                 CleanerStatus::AwaitsCommit => {
                     self.transaction(&[], Revision::default())?;
                     self.sync()?;

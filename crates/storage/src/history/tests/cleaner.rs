@@ -135,7 +135,7 @@ fn full_disk_gets_back_an_unfinished_copy_and_the_files_of_slow_readers() {
     assert_eq!(fixture.clean_all(Normal).unwrap(), CleanerStatus::AwaitsReader);
     fixture.mark(|revision| revision.main % 2 == 0);
     let mut statuses = (0..CLEANER_STEPS_MAX).map(|_| fixture.history.clean(Normal).unwrap());
-    assert!(statuses.any(|status| status == CleanerStatus::Copying));
+    assert!(statuses.any(|status| status == CleanerStatus::UsingDisk));
     fixture.history.release_space().unwrap();
     assert_eq!(fixture.files().len(), fixture.catalogue().files.len());
     assert!(matches!(slow.load(Revision::new(60, 0)), Err(HistoryFilesError::ReaderEnded)));
@@ -147,7 +147,8 @@ fn full_disk_gets_back_an_unfinished_copy_and_the_files_of_slow_readers() {
 fn cleaner_reports_a_full_disk_and_continues_later() {
     let mut fixture = Fixture::filled(100);
     let (files, bytes) = (fixture.files(), listed_bytes(&fixture));
-    fixture.fs.set_free_space(Some(0));
+    // Enough for a copy, but not certainly for its commit.
+    fixture.fs.set_free_space(Some(2 * FILE_BYTES));
     fixture.mark(|revision| revision.main % 2 == 0 && revision.main < 90);
     let outcome = fixture.clean_all(LowSpace);
     assert!(matches!(outcome, Err(HistoryFilesError::DiskFull { .. })), "{outcome:?}");

@@ -176,7 +176,7 @@ impl Fixture {
     fn clean_all(&mut self, mode: CleanerMode) -> Result<CleanerStatus> {
         for _ in 0..CLEANER_STEPS_MAX {
             match self.history.clean(mode)? {
-                CleanerStatus::Working | CleanerStatus::Copying => {}
+                CleanerStatus::Working | CleanerStatus::UsingDisk => {}
                 CleanerStatus::AwaitsCommit => self.commit_durably()?,
                 status => return Ok(status),
             }

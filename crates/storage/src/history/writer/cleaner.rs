@@ -13,6 +13,11 @@ const DEAD_DIVISOR: u64 = 3;
 /// The same when disk space is low. A compaction would otherwise free nothing on a full disk with less than a third dead.
 const DEAD_DIVISOR_LOW_SPACE: u64 = 16;
 
+/// The disk space that a copy must leave free. Without a commit, its sources could never be removed.
+const COMMIT_MARGIN_BYTES: u64 = 1 << 20;
+/// Removing a longer file counts as much as a step of a copy, because a disk may discard its blocks meanwhile.
+const QUICK_REMOVAL_BYTES_MAX: u64 = 8 << 20;
+
 /// What the caller knows about its disk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CleanerMode {
@@ -27,8 +32,8 @@ pub enum CleanerMode {
 pub enum CleanerStatus {
     /// At once.
     Working,
-    /// At once, as far as the caller wants to spend disk time: this step has copied rows.
-    Copying,
+    /// At once, as far as the caller wants to spend disk time: this step has copied rows or removed a long file.
+    UsingDisk,
     /// After a new catalogue is committed and confirmed as durable.
     AwaitsCommit,
     /// After a while: a reader keeps a dropped file.
@@ -61,7 +66,7 @@ impl HistoryFiles {
             if let Some(rewrite) = history.rewrite.take() {
                 history.abandon(&rewrite)?;
             }
-            while history.directory.remove_unused()? || history.end_slowest_reader() {}
+            while history.directory.remove_unused()?.is_some() || history.end_slowest_reader() {}
             Ok(())
         })
     }
@@ -69,9 +74,11 @@ impl HistoryFiles {
     fn clean_step(&mut self, mode: CleanerMode) -> Result<CleanerStatus> {
         // Asked first: a file whose reader ends during this step must be either removed or waited for.
         let has_reader = self.directory.files_kept_by_readers().next().is_some();
-        if self.directory.remove_unused()?
-            || (mode == CleanerMode::LowSpace && self.end_slowest_reader())
-        {
+        if let Some(bytes) = self.directory.remove_unused()? {
+            let is_quick = bytes <= QUICK_REMOVAL_BYTES_MAX;
+            return Ok(if is_quick { CleanerStatus::Working } else { CleanerStatus::UsingDisk });
+        }
+        if mode == CleanerMode::LowSpace && self.end_slowest_reader() {
             return Ok(CleanerStatus::Working);
         }
         if let Some(rewrite) = self.rewrite.take() {
@@ -87,10 +94,17 @@ impl HistoryFiles {
             self.defragments_below = 0;
             return Ok(if has_reader { CleanerStatus::AwaitsReader } else { CleanerStatus::Done });
         };
-        if copy_bytes > 0 && copy_bytes > self.directory.free_bytes() {
-            return Err(HistoryFilesError::DiskFull { path: self.options.directory.clone() });
+        if copy_bytes > 0 {
+            self.check_space(copy_bytes)?;
         }
         self.begin_rewrite(places).map(|()| CleanerStatus::Working)
+    }
+
+    fn check_space(&self, copy_bytes: u64) -> Result<()> {
+        if copy_bytes + COMMIT_MARGIN_BYTES > self.directory.free_bytes() {
+            return Err(HistoryFilesError::DiskFull { path: self.options.directory.clone() });
+        }
+        Ok(())
     }
 
     fn end_slowest_reader(&self) -> bool {
@@ -141,9 +155,15 @@ impl HistoryFiles {
         match rewrite.step(&self.files, &mut self.directory, &self.options) {
             Ok(RewriteProgress::Unfinished) => {
                 self.rewrite = Some(rewrite);
-                Ok(CleanerStatus::Copying)
+                Ok(CleanerStatus::UsingDisk)
             }
             Ok(RewriteProgress::Finished(copy)) => {
+                // Other writes may have taken the margin meanwhile.
+                if copy.is_some()
+                    && let Err(error) = self.check_space(0)
+                {
+                    return self.abandon(&rewrite).and(Err(error));
+                }
                 self.replace_sources(rewrite, copy);
                 Ok(CleanerStatus::Working)
             }
