@@ -6,9 +6,12 @@ use api::etcdserverpb::{
     RangeStreamResponse, RequestOp, TxnRequest, TxnResponse,
 };
 use bytes::{Buf, Bytes};
+use http_body_util::BodyExt;
 use prost::Message;
 
 use super::client::{TestMember, refusal};
+use crate::member::model::caller::CallerId;
+use crate::services::kv::LongRange;
 use transport::rpc::frame::Frame;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -129,5 +132,36 @@ async fn a_physical_compaction_waits_for_a_reader_that_pins_its_rows() {
         drop(reader);
     };
     tokio::join!(compacting, reading);
+    member.running.stop().await;
+}
+
+/// Regression test: the response ended in the middle of its message, which clients report as `unexpected EOF`.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn expired_list_completes_its_message_and_ends_with_the_error() {
+    const KEYS: usize = 8;
+    let member = TestMember::start(&[]).await;
+    for number in 0..KEYS {
+        member.put(&format!("k{number}"), &vec![7; 300_000]).await.expect("accepted");
+    }
+    let inner = member.lifecycle.member().expect("the member is serving");
+    let all = RangeRequest { key: "k".into(), range_end: "l".into(), ..Default::default() };
+    let list = LongRange::open(&inner, CallerId::default(), all).await.expect("readable");
+    let (message_bytes, mut frames) = (list.message_bytes(), list.frames());
+    let first = frames.frame().await.expect("a frame").expect("no error");
+    let mut body = first.into_data().expect("data").into_bytes().to_vec();
+    let revision = member.put("z", b"").await.expect("accepted").header.expect("a header").revision;
+    let compact = CompactionRequest { revision, physical: false };
+    let _: CompactionResponse = member.unary("KV/Compact", &compact).await.expect("accepted");
+    inner.store.expire_readers(revision);
+    let trailers = loop {
+        match frames.frame().await.expect("a frame").expect("no error").into_data() {
+            Ok(data) => body.extend(data.into_bytes()),
+            Err(frame) => break frame.into_trailers().expect("trailers"),
+        }
+    };
+    assert_eq!(body.len(), 5 + message_bytes);
+    assert!(RangeResponse::decode(&body[5..]).expect("a valid message").kvs.len() < KEYS);
+    let compacted = (11, api::Error::Compacted.text().to_owned());
+    assert_eq!(refusal(&Default::default(), &trailers), Err(compacted));
     member.running.stop().await;
 }

@@ -40,6 +40,7 @@ pub use model::row_buffer::RowBuffer;
 pub use model::tombstones::Tombstones;
 pub use model::txn_size::check_txn_size;
 pub use read::hash::HashKv;
+pub use read::padding::Padding;
 pub use read::range::{QuickReadLimits, RangeChunks, RangePieces};
 pub use read::reply::{AuthReply, Outcome, Reply};
 pub use read::response::{Deferred, Delivery, ResponsePieces};

@@ -5,6 +5,7 @@ mod auto;
 mod by_revision;
 mod by_time;
 mod near_quota;
+mod reader_delay;
 mod remove_rows;
 
 pub use auto::run as run_auto;

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
+use super::reader_delay::ReaderDelay;
 use crate::member::Member;
 
 /// Time between two looks at the database's queue while a step waits.
@@ -25,15 +26,18 @@ pub struct Steps {
 /// Works off every compaction, starting with what an earlier process left, until the node stops.
 pub async fn run(member: Arc<Member>, steps: Steps) {
     let mut compacted = member.applied.compacted.subscribe();
+    let mut delay = ReaderDelay::default();
     loop {
         let revision = *compacted.borrow_and_update();
         if revision > 0 {
             hash(&member, revision, steps).await;
             let begin = Instant::now();
-            // A later compaction takes over. It also voids the pins of readers that have stalled.
-            while !remove(&member, revision, steps).await
-                && compacted.has_changed().is_ok_and(|has_changed| !has_changed)
-            {
+            while !remove(&member, revision, steps).await {
+                delay.enforce(&member, revision);
+                // A later compaction takes over.
+                if compacted.has_changed().unwrap_or(true) {
+                    break;
+                }
                 tokio::time::sleep(PINNED_RETRY).await;
             }
             member.metrics.compaction.finished(begin.elapsed());
@@ -59,13 +63,14 @@ async fn hash(member: &Arc<Member>, upto: i64, steps: Steps) {
 /// Removes the rows compacted up to `revision` and reports how far it got. Returns `false` if a
 /// reader still needs some of them. Rows of a later compaction stay: they have not been hashed.
 async fn remove(member: &Arc<Member>, revision: i64, steps: Steps) -> bool {
+    let removable = member.watchers.removable_revision(revision, member.store.retained_revision());
     loop {
         wait_for_database(member).await;
         let node = member.node.clone();
         // Handing rows to a busy database may block.
         let step = host::task::spawn_blocking(move || {
             let begin = Instant::now();
-            let more = node.compact_step(revision, steps.rows_max);
+            let more = node.compact_step(removable, steps.rows_max);
             (more, begin.elapsed())
         });
         let (more, took) = step.await.unwrap_or_default();

@@ -118,6 +118,12 @@ impl Quota {
         self.bytes.is_some_and(|quota| used_bytes > limit(quota))
     }
 
+    /// Whether a database that uses `used_bytes` is too large to keep compacted rows for readers. That is so at two thirds
+    /// of the size from which writes wait, so that the rows are deleted before then.
+    pub fn is_nearly_overgrown(&self, used_bytes: u64) -> bool {
+        self.is_overgrown(used_bytes.saturating_add(used_bytes / 2))
+    }
+
     /// Whether adding `cost` bytes would exceed the quota.
     pub fn would_overflow(&self, in_use: u64, cost: u64) -> bool {
         self.bytes.is_some_and(|quota| in_use.saturating_add(cost) > quota)
@@ -187,7 +193,7 @@ pub(crate) async fn admit<'a>(space: &'a Space, op: &Op) -> Result<Option<Reserv
 
 fn is_deletion_behind(space: &Space) -> bool {
     let backend = space.core.node.backend();
-    let used_bytes = backend.size_bytes().saturating_sub(backend.free_page_bytes());
+    let used_bytes = backend.size_bytes().saturating_sub(backend.reclaimable_bytes());
     space.quota.is_overgrown(used_bytes) && space.core.applied.has_rows_to_remove()
 }
 
@@ -325,6 +331,8 @@ mod tests {
         );
         assert!(!is_overgrown(Some(1000), DATABASE_BYTES_UNBOUNDED));
         assert!(!is_overgrown(None, u64::MAX));
+        let quota = Quota::new(Some(1 << 30));
+        assert_eq!([2 << 30, (2 << 30) + 1].map(|it| quota.is_nearly_overgrown(it)), [false, true]);
     }
 
     #[test]

@@ -9,7 +9,7 @@ use bytes::Bytes;
 use futures::stream::try_unfold;
 use host::memory::Buffer;
 use raft::Node;
-use store::{Deferred, RangePieces, ReadError, ResponsePieces};
+use store::{Deferred, Padding, RangePieces, ReadError, ResponsePieces};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tonic::Code;
 
@@ -46,6 +46,9 @@ pub struct LongRange {
     _rows: Option<HeldMemory>,
 }
 
+/// `None` at the end of the message.
+type NextPiece = Result<Option<Bytes>, Error>;
+
 enum Pieces {
     Range(Box<RangePieces>),
     Deferred(ResponsePieces),
@@ -79,6 +82,13 @@ impl Pieces {
         match self {
             Self::Range(pieces) => pieces.next(bytes_max),
             Self::Deferred(pieces) => pieces.next(bytes_max),
+        }
+    }
+
+    fn into_padding(self) -> Padding {
+        match self {
+            Self::Range(pieces) => pieces.into_padding(),
+            Self::Deferred(pieces) => pieces.into_padding(),
         }
     }
 }
@@ -162,15 +172,19 @@ impl LongRange {
         let failed = |error| failure(error, applied_at);
         let place = MemoryPermit::take(self.message_bytes).await.map_err(failed)?;
         let (made, _) = self.make(usize::MAX).await.map_err(failed)?;
-        Ok(Frame::message(place.hold(made.unwrap_or_default())))
+        Ok(Frame::message(place.hold(made.map_err(failed)?.unwrap_or_default())))
     }
 
     /// Returns a body that is encoded as it is read, at most [`PIECES_AHEAD_MAX`] chunks ahead. An error
-    /// midway ends the response with trailers that carry it.
+    /// midway completes the message with [`Padding`], and ends the response with trailers that carry the error.
     pub fn frames(self) -> Frames {
         let ahead = Arc::new(Semaphore::new(PIECES_AHEAD_MAX));
         let sending = Sending { range: self, ahead, has_begun: false };
-        response_body::frames(try_unfold(sending, Sending::next))
+        response_body::frames(try_unfold(Progress::Sending(sending), Progress::next))
+    }
+
+    fn into_padding(self) -> Padding {
+        self.pieces.into_padding()
     }
 
     /// The size to ask of the next piece. Beside writes each piece waits for a timer, whose steps of 1 ms would slow
@@ -185,24 +199,24 @@ impl LongRange {
     }
 
     /// Like [`Self::make`], but copies cached rows on this thread, which then sends them from its own CPU cache.
-    async fn next_piece(mut self, bytes_max: usize) -> Result<(Option<Bytes>, Self), Error> {
+    async fn next_piece(mut self, bytes_max: usize) -> Result<(NextPiece, Self), Error> {
         if let Pieces::Range(pieces) = &mut self.pieces
             && let Some(piece) = pieces.next_quick(bytes_max)
         {
-            return Ok((Some(piece), self));
+            return Ok((Ok(Some(piece)), self));
         }
         self.make(bytes_max).await
     }
 
-    /// The next piece, made on a blocking thread; `None` at the end.
-    async fn make(mut self, bytes_max: usize) -> Result<(Option<Bytes>, Self), Error> {
+    /// The next piece, made on a blocking thread. Fails itself only when the member stops.
+    async fn make(mut self, bytes_max: usize) -> Result<(NextPiece, Self), Error> {
         let turn = self.fairness.read_turn(self.caller, self.size).await;
         let made = host::task::spawn_blocking(move || {
             let _turn = turn;
             (self.pieces.next(bytes_max), self)
         });
         let (piece, range) = made.await.map_err(|_| Error::Stopped)?;
-        Ok((piece.map_err(fault::read)?, range))
+        Ok((piece.map_err(fault::read), range))
     }
 }
 
@@ -222,6 +236,37 @@ fn failure(error: Error, applied_at: Option<i64>) -> Failure {
     Failure::new(Code::ResourceExhausted, text)
 }
 
+/// The state of a response body between two frames.
+enum Progress {
+    Sending(Sending),
+    /// The message has failed midway. The client reads the error only after the announced length.
+    Failed {
+        padding: Padding,
+        failure: Failure,
+        ahead: Arc<Semaphore>,
+    },
+}
+
+impl Progress {
+    async fn next(self) -> Result<Option<(Frame, Self)>, Failure> {
+        match self {
+            Self::Sending(sending) => sending.next().await,
+            Self::Failed { padding, failure, ahead } => Self::pad(padding, failure, ahead).await,
+        }
+    }
+
+    async fn pad(
+        mut padding: Padding,
+        failure: Failure,
+        ahead: Arc<Semaphore>,
+    ) -> Result<Option<(Frame, Self)>, Failure> {
+        let place = ahead.clone().acquire_owned().await;
+        let Some(bytes) = padding.next(QUICK_PIECE_BYTES) else { return Err(failure) };
+        let frame = Frame::plain(Bytes::from_owner(Piece { bytes, _place: place.ok() }));
+        Ok(Some((frame, Self::Failed { padding, failure, ahead })))
+    }
+}
+
 /// A response that is being sent.
 struct Sending {
     range: LongRange,
@@ -230,7 +275,7 @@ struct Sending {
 }
 
 impl Sending {
-    async fn next(self) -> Result<Option<(Frame, Self)>, Failure> {
+    async fn next(self) -> Result<Option<(Frame, Progress)>, Failure> {
         let Self { range, ahead, has_begun } = self;
         if range.pieces.bytes_left() == 0 {
             return Ok(None);
@@ -246,15 +291,23 @@ impl Sending {
         }
         let (message_bytes, applied_at) = (range.message_bytes, range.applied_at);
         // The connection counts the piece itself, as soon as it has it.
-        let _memory = MemoryPermit::wait(range.pieces.next_bytes_max(bytes)).await;
+        let memory = MemoryPermit::wait(range.pieces.next_bytes_max(bytes)).await;
         // The backlog may have grown during the waits.
         let made = range.next_piece(bytes_max.min(backlog::piece_bytes())).await;
         let (piece, range) = made.map_err(|error| failure(error, applied_at))?;
-        let bytes = piece.unwrap_or_default();
+        let bytes = match piece.map_err(|error| failure(error, applied_at)) {
+            Ok(piece) => piece.unwrap_or_default(),
+            Err(failure) if has_begun => {
+                drop((place, memory));
+                let padding = range.into_padding();
+                return Progress::pad(padding, failure, ahead).await;
+            }
+            Err(failure) => return Err(failure),
+        };
         let piece = Bytes::from_owner(Piece { bytes, _place: place.ok() });
         let frame =
             if has_begun { Frame::plain(piece) } else { Frame::opening(message_bytes, piece) };
-        Ok(Some((frame, Self { range, ahead, has_begun: true })))
+        Ok(Some((frame, Progress::Sending(Self { range, ahead, has_begun: true }))))
     }
 }
 

@@ -1,6 +1,7 @@
 //! Ranges, read-only transactions, hashes and responses. Nothing here changes replicated state.
 
 pub(crate) mod hash;
+pub(crate) mod padding;
 pub(crate) mod range;
 pub(crate) mod reply;
 pub(crate) mod response;

@@ -16,6 +16,11 @@ impl Trim {
     pub fn new() -> Self {
         Self { done: NOT_COMPACTED, running: None }
     }
+
+    /// The main revision of the last pass that has begun.
+    pub fn begun(&self) -> i64 {
+        self.running.as_ref().map_or(self.done, |(main, _)| *main)
+    }
 }
 
 impl Store {

@@ -8,10 +8,6 @@ use parking_lot::Mutex;
 /// Maximum concurrent reads that span more than one lock acquisition.
 const PINS_MAX: usize = 10_000;
 
-/// Number of compactions a pin survives. An older pin is invalidated, so that a stalled reader cannot retain rows
-/// forever.
-const COMPACTIONS_MAX: u64 = 2;
-
 /// The revisions pinned by readers. Has its own mutex, taken briefly by readers that hold the store's shared lock and
 /// by compaction, which holds the exclusive lock.
 #[derive(Default)]
@@ -19,10 +15,17 @@ pub(crate) struct Pins(Mutex<PinTable>);
 
 #[derive(Default)]
 struct PinTable {
-    /// Maps (main revision, pin number) to the value of `compactions` when the pin was taken.
-    pinned: BTreeMap<(i64, u64), u64>,
+    /// By main revision and pin number.
+    pinned: BTreeMap<(i64, u64), Holder>,
     next: u64,
-    compactions: u64,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Holder {
+    /// A reader that may stall, so that [`Pins::void_below`] applies to its pin.
+    Reader,
+    /// A short read by the member itself.
+    Member,
 }
 
 /// Protects a revision from physical compaction until the pin is dropped or invalidated.
@@ -38,29 +41,25 @@ impl Pins {
         if book.pinned.len() >= PINS_MAX {
             return None;
         }
-        let compactions = book.compactions;
-        Some(self.add(&mut book, main, compactions))
+        Some(self.add(&mut book, main, Holder::Reader))
     }
 
-    /// Pins a revision however many pins are held, and however many compactions follow. For a short read by the member
-    /// itself.
+    /// Pins a revision however many pins are held, and beyond [`Self::void_below`]. For a short read by the member itself.
     pub fn pin_lasting(self: &Arc<Self>, main: i64) -> Pin {
-        self.add(&mut self.0.lock(), main, u64::MAX)
+        self.add(&mut self.0.lock(), main, Holder::Member)
     }
 
-    fn add(self: &Arc<Self>, book: &mut PinTable, main: i64, compactions: u64) -> Pin {
+    fn add(self: &Arc<Self>, book: &mut PinTable, main: i64, holder: Holder) -> Pin {
         let key = (main, book.next);
         book.next += 1;
-        book.pinned.insert(key, compactions);
+        book.pinned.insert(key, holder);
         Pin { pins: self.clone(), key }
     }
 
-    /// Counts a compaction and invalidates pins that have outlived more than `COMPACTIONS_MAX` compactions.
-    pub fn compacted(&self) {
+    /// Invalidates the pins of revisions below `main`, except for the lasting ones.
+    pub fn void_below(&self, main: i64) {
         let mut book = self.0.lock();
-        book.compactions += 1;
-        let oldest = book.compactions.saturating_sub(COMPACTIONS_MAX);
-        book.pinned.retain(|_, taken| *taken >= oldest);
+        book.pinned.retain(|(pinned, _), holder| *pinned >= main || *holder == Holder::Member);
     }
 
     /// Invalidates all pins after the store has been replaced.
@@ -92,16 +91,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_pin_holds_until_dropped_or_too_old() {
+    fn a_pin_holds_until_dropped_or_voided() {
         let pins = Arc::new(Pins::default());
         let (old, new) = (pins.pin(3).expect("room"), pins.pin(5).expect("room"));
         assert_eq!(pins.lowest(), Some(3));
         drop(old);
         assert_eq!(pins.lowest(), Some(5));
-        pins.compacted();
-        pins.compacted();
+        pins.void_below(5);
         assert!(new.holds());
-        pins.compacted();
+        pins.void_below(6);
         assert!(!new.holds());
         assert_eq!(pins.lowest(), None);
     }
@@ -110,7 +108,7 @@ mod tests {
     fn lasting_pin_ends_only_with_the_store() {
         let pins = Arc::new(Pins::default());
         let pin = pins.pin_lasting(3);
-        (0..=2 * COMPACTIONS_MAX).for_each(|_| pins.compacted());
+        pins.void_below(9);
         assert!(pin.holds());
         pins.void_all();
         assert!(!pin.holds());

@@ -23,7 +23,7 @@ pub struct RowLength {
     tagged_bytes: u32,
 }
 
-/// Keeps compaction from beginning a pass over the index. Drop it soon: no number of compactions invalidates it.
+/// Keeps compaction from beginning a pass over the index. Drop it soon: [`SharedStore::expire_readers`] does not end it.
 pub struct TrimPause(Pin);
 
 impl RowLength {

@@ -26,6 +26,8 @@ pub struct SharedStore {
     auth_enabled: AtomicBool,
     auth_revision: AtomicU64,
     limits_version: AtomicU64,
+    /// See [`Self::retained_revision`]. Written under the exclusive lock, before any row is removed.
+    retained: AtomicI64,
     /// The history may already be that of a snapshot, while `store` is still the old one.
     is_replacing: AtomicBool,
     /// Held from [`Self::begin_replacement`] until the replacement has succeeded or failed.
@@ -41,6 +43,7 @@ impl SharedStore {
             auth_enabled: AtomicBool::new(store.auth.is_enabled()),
             auth_revision: AtomicU64::new(store.auth.revision()),
             limits_version: AtomicU64::new(store.limits.version()),
+            retained: AtomicI64::new(store.compacted),
             store: RwLock::new(store),
             history,
             pins: Arc::default(),
@@ -66,6 +69,26 @@ impl SharedStore {
     /// Reads below this main revision are refused; -1 before the first compaction; takes no lock.
     pub fn compact_revision(&self) -> i64 {
         self.compacted.load(Ordering::Acquire)
+    }
+
+    /// The oldest main revision whose state and events are still complete; takes no lock. At most
+    /// [`Self::compact_revision`], and below it until physical compaction begins, which running readers delay.
+    pub fn retained_revision(&self) -> i64 {
+        self.retained.load(Ordering::Acquire)
+    }
+
+    /// Gives up the revisions below `main`. Call under the exclusive lock.
+    pub(crate) fn retain_from(&self, main: i64) {
+        self.retained.fetch_max(main, Ordering::AcqRel);
+    }
+
+    /// Ends the readers that need a compacted revision below `main`, so that physical compaction can proceed. They fail
+    /// with `Compacted`. The store has no clock, so the caller decides when readers have had enough time.
+    pub fn expire_readers(&self, main: i64) {
+        let store = self.store.write();
+        let main = main.min(store.compacted);
+        self.retain_from(main);
+        self.pins.void_below(main);
     }
 
     /// Whether authentication is enabled, as of the last batch of commands; takes no lock.
@@ -185,6 +208,7 @@ impl SharedStore {
         store.options.large_index_bytes = current.options.large_index_bytes;
         *current = store;
         self.pins.void_all();
+        self.retained.store(current.compacted, Ordering::Release);
         self.publish(&current);
         self.is_replacing.store(false, Ordering::Release);
     }

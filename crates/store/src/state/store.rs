@@ -330,10 +330,16 @@ impl Store {
         }
     }
 
+    /// The row that holds the value of `key` at `main`; `None` if the key did not exist then. Unreliable if `main` is
+    /// below [`crate::SharedStore::retained_revision`] after the call.
+    pub fn row_at(&self, key: &[u8], main: i64) -> Option<Revision> {
+        self.index.get(key)?.at_revision(main)
+    }
+
     /// Whether a row is the one that a read of its key at `main` finds. `main` must not be below what
     /// has been trimmed already.
     pub(crate) fn is_found_at(&self, key: &[u8], revision: Revision, main: i64) -> bool {
-        self.index.get(key).is_some_and(|entry| entry.at_revision(main) == Some(revision))
+        self.row_at(key, main) == Some(revision)
     }
 
     /// Whether a key exists now.

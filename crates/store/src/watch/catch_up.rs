@@ -32,14 +32,17 @@ pub trait WatchHistory: Send + Sync {
     /// The history below this main revision has been compacted.
     fn compact_revision(&self) -> i64;
 
+    /// As [`crate::SharedStore::retained_revision`]. A read is reliable if this has not passed its revision afterwards.
+    fn retained_revision(&self) -> i64;
+
     /// The record of one row; `None` when compaction removed it.
     ///
     /// # Errors
     /// When it cannot be read.
     fn load(&self, revision: Revision) -> Result<Option<Record>, HistoryError>;
 
-    /// What `key` held at main revision `at`; `None` when it did not exist or when `at` is
-    /// compacted.
+    /// What `key` held at main revision `at`; `None` when it did not exist or when compaction has
+    /// removed that version.
     ///
     /// # Errors
     /// When it cannot be read.
@@ -86,6 +89,8 @@ pub struct Replay {
     /// Last main revision that was read completely. Below `from` if that revision is too large to be loaded.
     pub(super) reached: i64,
     pub(super) events: Vec<Arc<Event>>,
+    /// [`WatchHistory::retained_revision`] after the read. Events up to it may lack their previous versions.
+    retained: i64,
 }
 
 /// Which events need their previous version.
@@ -138,6 +143,7 @@ impl Hub {
     pub fn replay(&mut self, replay: Replay, compacted: i64) {
         assert_eq!(replay.turn, self.turn, "only one catch-up turn runs at a time");
         self.cancel_behind(compacted);
+        self.cancel_without_previous(replay.retained, compacted);
         if self.survey.is_some() || replay.reached < replay.from {
             self.survey_slice(&replay);
         } else {
@@ -166,6 +172,17 @@ impl Hub {
     fn cancel_behind(&mut self, compacted: i64) {
         while let Some(&(_, slot)) = self.ready.first().filter(|(next, _)| *next < compacted) {
             self.cancel_compacted(slot, compacted);
+        }
+    }
+
+    /// Cancels the watchers whose next events have lost their previous versions.
+    fn cancel_without_previous(&mut self, retained: i64, compacted: i64) {
+        let affected: Vec<(i64, u32)> =
+            self.ready.range(..=(retained, u32::MAX)).copied().collect();
+        for (next, slot) in affected {
+            if self.watchers[slot].needs_previous(next) {
+                self.cancel_compacted(slot, compacted);
+            }
         }
     }
 
@@ -294,14 +311,15 @@ impl CatchUp {
     /// # Errors
     /// When history cannot be read, which is fatal for the member.
     pub fn read(self, past: &dyn WatchHistory) -> Result<Replay, HistoryError> {
-        let mut replay =
-            Replay { turn: self.turn, from: self.from, reached: self.to, events: Vec::new() };
+        let Self { turn, from, to, .. } = self;
+        let mut replay = Replay { turn, from, reached: to, events: Vec::new(), retained: 0 };
         match self.source {
             Source::Recent(events) => replay.events = events,
             Source::History => replay.scan(past, &self.limits)?,
             Source::Survey(first) => replay.scan_slice(past, first, &self.limits)?,
         }
         replay.resolve_previous(past, &self.previous, &self.limits)?;
+        replay.retained = past.retained_revision();
         Ok(replay)
     }
 }
@@ -370,8 +388,6 @@ impl Replay {
         if matches!(wanted, PreviousWanted::Of(spans) if spans.is_empty()) {
             return Ok(());
         }
-        // Read after the scan: a version that compaction may have removed meanwhile is not reported.
-        let compacted = past.compact_revision();
         let unresolved = std::mem::take(&mut self.events);
         let mut latest: HashMap<&[u8], &Event> = HashMap::new();
         let mut bytes = 0;
@@ -390,7 +406,7 @@ impl Replay {
                     self.events.push(event.clone());
                     continue;
                 }
-                let previous = previous_of(past, event, seen, compacted)?;
+                let previous = previous_of(past, event, seen)?;
                 revision_bytes += previous.as_ref().map_or(0, Record::memory_bytes);
                 if revision_bytes > limits.revision_bytes_max {
                     self.end_before(main);
@@ -411,18 +427,17 @@ impl Replay {
     }
 }
 
-/// The version an event replaced. etcd reads the key at the revision before, so there is none when
-/// that revision is compacted.
+/// The version that an event replaced. Also `None` if the revision before is no longer retained, so the caller must
+/// check [`WatchHistory::retained_revision`] afterwards.
 pub(super) fn previous_of(
     past: &dyn WatchHistory,
     event: &Event,
     seen: Option<&Event>,
-    compacted: i64,
 ) -> Result<Option<Record>, HistoryError> {
     let before = event.revision().main - 1;
     let view = event.record().view();
     let created = event.kind() == RowKind::Put && view.create_revision == view.mod_revision;
-    if created || before < compacted {
+    if created || before < past.retained_revision() {
         return Ok(None);
     }
     // An earlier event in the same revision does not show the key's state at the revision before.
@@ -431,7 +446,7 @@ pub(super) fn previous_of(
         (Some(seen), _) => Ok((seen.kind() == RowKind::Put).then(|| seen.record().clone())),
         (None, Some(revision)) => match past.load(revision)? {
             // However old the version is, only a compaction beyond `before` removes it.
-            None if before >= past.compact_revision() => Err(HistoryError::Missing(revision)),
+            None if before >= past.retained_revision() => Err(HistoryError::Missing(revision)),
             found => Ok(found),
         },
         (None, None) => past.version_at(view.key, before),

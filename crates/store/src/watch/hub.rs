@@ -1,8 +1,8 @@
 //! The watch hub: all streams and watchers, and the handling of their requests.
 
 use std::collections::{BTreeSet, HashMap};
-use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::sync::{Arc, Weak};
 
 use api::etcdserverpb::{ResponseHeader, WatchCreateRequest, WatchResponse};
 
@@ -100,6 +100,8 @@ pub struct Hub {
     pub(super) recent: Recent,
     /// Set while the turns read a revision that is too large to be loaded.
     pub(super) survey: Option<Survey>,
+    /// The oldest revision that each [`StoredRun`] reads, while the run exists.
+    pub(super) run_revisions: Vec<Weak<i64>>,
     /// Streams that wait for a bookmark.
     waiting: Vec<u32>,
     /// Streams with something staged.
@@ -125,6 +127,7 @@ impl Hub {
             turned_to: 0,
             recent: Recent::new(limits.recent_bytes_max, position + 1),
             survey: None,
+            run_revisions: Vec::new(),
             waiting: Vec::new(),
             touched: Vec::new(),
             found: Vec::new(),
@@ -155,6 +158,24 @@ impl Hub {
     /// The number of watchers that are behind and have outbox space.
     pub fn catching_up(&self) -> usize {
         self.ready.len()
+    }
+
+    /// The revision up to which the rows of a compaction at `compacted` may be removed now, without canceling a watcher
+    /// that has reached `compacted` or a [`StoredRun`]. Those that need a revision below `retained`
+    /// ([`super::WatchHistory::retained_revision`]) are lost already. Visits every watcher.
+    pub fn removable_revision(&self, compacted: i64, retained: i64) -> i64 {
+        let needs_previous = |watcher: &Watcher| {
+            let will_get_revision = match watcher.progress {
+                Progress::Synced => self.position < compacted,
+                Progress::Ready { next, .. } | Progress::Parked(next) => next == compacted,
+            };
+            will_get_revision && watcher.needs_previous(compacted)
+        };
+        let is_previous_needed = self.watchers.iter().any(|(_, watcher)| needs_previous(watcher));
+        let of_watchers = compacted - i64::from(is_previous_needed);
+        let of_runs = self.run_revisions.iter().filter_map(Weak::upgrade).map(|main| *main);
+        let needed = of_runs.filter(|main| *main >= retained).fold(of_watchers, i64::min);
+        needed.max(retained).min(compacted)
     }
 
     /// Opens a stream.
@@ -250,8 +271,8 @@ impl Hub {
         revoked
     }
 
-    /// Gives up a run of which nothing has been sent if its watcher is gone, or must be canceled because the revision is
-    /// compacted. Returns true then, and `delivery` drops the watcher's later events too. Call before each piece.
+    /// Gives up a run of which nothing has been sent if its watcher is gone, or must be canceled because the run's rows are
+    /// removed. Returns true then, and `delivery` drops the watcher's later events too. Call before each piece.
     pub fn abandons(
         &mut self,
         stream: StreamId,
@@ -265,7 +286,7 @@ impl Hub {
         if let Some(&slot) = self.streams[stream.0].watchers.get(&run.watch_id)
             && self.watchers[slot].serial == run.watcher_serial
         {
-            if run.extent.first.main >= compacted {
+            if !run.is_lost() {
                 return false;
             }
             self.cancel_compacted(slot, compacted);
@@ -342,7 +363,8 @@ impl Hub {
             return self.control(stream.0, compacted_answer(watch_id, compacted));
         }
         self.watchers_created += 1;
-        let watcher = Watcher::new(stream.0, watch_id, self.watchers_created, span, start, request);
+        let serial = self.watchers_created;
+        let watcher = Watcher::new(stream.0, watch_id, serial, span, start, compacted, request);
         let slot = self.watchers.insert(watcher);
         self.synced.insert(&self.watchers[slot].span, slot);
         self.streams[stream.0].watchers.insert(watch_id, slot);
@@ -363,7 +385,7 @@ impl Hub {
         self.counters.watchers.fetch_sub(1, Ordering::Relaxed);
     }
 
-    /// Cancels a watcher whose next revision has been compacted.
+    /// Cancels a watcher that needs a compacted revision.
     pub(super) fn cancel_compacted(&mut self, slot: u32, compacted: i64) {
         let Watcher { stream, watch_id, .. } = self.watchers[slot];
         self.remove(slot);

@@ -25,6 +25,10 @@
 //! **Large revisions.** A catch-up loads no revision above [`Limits::revision_bytes_max`]. It only finds out which rows
 //! each watcher wants, and puts a [`StoredRun`] into the outbox, with which the stream reads them from the history.
 //!
+//! **Compaction.** As in etcd, a watcher whose next revision is below the compact revision is canceled. Previous versions
+//! for the events at the compact revision, and the rows of a [`StoredRun`], stay readable while the caller limits
+//! physical compaction to [`Hub::removable_revision`]. Once it stops doing so, those watchers are canceled too.
+//!
 //! **Bytes.** A record is already an encoded `KeyValue`, so an event needs no encoding of its own:
 //! [`Event`] shares the store's record, and a response is a header followed by a copy of each
 //! record between its tags. A stream copies a large record a piece at a time, as its client reads.

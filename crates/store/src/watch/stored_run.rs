@@ -2,6 +2,7 @@
 //! time, as the client takes them.
 
 use std::ops::ControlFlow;
+use std::sync::Arc;
 
 use api::etcdserverpb::ResponseHeader;
 
@@ -32,6 +33,8 @@ pub struct StoredRun {
     pub(super) watch_id: i64,
     pub(super) watcher_serial: u64,
     pub(super) extent: Extent,
+    /// The oldest main revision that the run reads. The hub delays its removal while this is alive.
+    pub(super) oldest_revision: Arc<i64>,
     span: Span,
     filters: Filters,
     with_previous: bool,
@@ -39,6 +42,7 @@ pub struct StoredRun {
     next: Revision,
     framing: Framing,
     has_begun: bool,
+    is_lost: bool,
 }
 
 /// How pieces become messages. All lengths are those of encoded events.
@@ -59,22 +63,30 @@ impl StoredRun {
         } else {
             Framing::Measuring { bytes: 0 }
         };
+        let with_previous = watcher.needs_previous(extent.first.main);
         Self {
             watch_id: watcher.watch_id,
             watcher_serial: watcher.serial,
             extent,
+            oldest_revision: Arc::new(extent.first.main - i64::from(with_previous)),
             span: watcher.span.clone(),
             filters: watcher.filters,
-            with_previous: watcher.event_options.previous,
+            with_previous,
             next: extent.first,
             framing,
             has_begun: false,
+            is_lost: false,
         }
     }
 
     /// Whether [`Self::read`] has returned any bytes.
     pub fn has_begun(&self) -> bool {
         self.has_begun
+    }
+
+    /// Whether [`Self::read`] has found the rows removed before the run had begun.
+    pub(super) fn is_lost(&self) -> bool {
+        self.is_lost
     }
 
     /// Whether the last piece has been read.
@@ -106,12 +118,12 @@ impl StoredRun {
         let is_first = self.next == self.extent.first;
         let events = self.read_events(past, bytes_goal)?;
         // Asked after the read, because a compaction may have happened during it.
-        let oldest_needed = self.extent.first.main - i64::from(self.with_previous);
-        if past.compact_revision() > oldest_needed {
+        if past.retained_revision() > *self.oldest_revision {
             if self.has_begun {
                 return Err(compacted());
             }
-            self.restart_without_previous();
+            self.is_lost = true;
+            self.next = self.extent.first;
             return Ok(Vec::new());
         }
         let events = events.ok_or_else(compacted)?;
@@ -146,15 +158,6 @@ impl StoredRun {
         piece.reserve_exact(events.len());
         piece.extend_from_slice(&events);
         Ok(piece)
-    }
-
-    /// A compaction at the run's own revision leaves the events, but not their previous versions.
-    fn restart_without_previous(&mut self) {
-        self.with_previous = false;
-        self.next = self.extent.first;
-        if !matches!(self.framing, Framing::Fragments { .. }) {
-            self.framing = Framing::Measuring { bytes: 0 };
-        }
     }
 
     /// Records the length so far. After the last event, goes back to the first.
@@ -203,7 +206,7 @@ impl StoredRun {
         events: &mut Vec<u8>,
     ) -> Result<ControlFlow<()>, HistoryError> {
         if self.with_previous {
-            event = event.with_previous(previous_of(past, &event, None, past.compact_revision())?);
+            event = event.with_previous(previous_of(past, &event, None)?);
         }
         if let Framing::Fragments { bytes_max } = self.framing
             && !events.is_empty()

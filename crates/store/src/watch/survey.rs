@@ -2,6 +2,7 @@
 //! them gets a [`StoredRun`] in place of the events.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use super::catch_up::Replay;
 use super::event::Event;
@@ -40,6 +41,7 @@ impl Hub {
             self.survey = Some(survey);
             return;
         }
+        self.run_revisions.retain(|revision| revision.strong_count() > 0);
         let main = replay.from;
         let waiting = self.ready.range((main, 0)..=(main, u32::MAX));
         let slots: Vec<u32> = waiting.map(|&(_, slot)| slot).collect();
@@ -80,6 +82,7 @@ impl Hub {
         watcher.last = main;
         watcher.quiet = false;
         let (stream, run) = (watcher.stream, StoredRun::new(watcher, extent, &self.limits));
+        self.run_revisions.push(Arc::downgrade(&run.oldest_revision));
         self.stage(stream, Item::Stored(Box::new(run)));
     }
 }

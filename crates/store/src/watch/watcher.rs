@@ -58,6 +58,9 @@ pub(super) struct Watcher {
     pub(super) span: Span,
     /// The first main revision that the watcher wants.
     pub(super) start: i64,
+    /// The first main revision whose events must have their previous versions, if the watcher wants those. As in etcd, a
+    /// watcher that asks to start at the compact revision is not owed them for that revision.
+    previous_from: i64,
     /// No bookmark before the hub's position has reached this: a lower one would send a client
     /// that resumes from it back before its own start (etcd #20221).
     pub(super) bookmark_from: i64,
@@ -72,22 +75,25 @@ pub(super) struct Watcher {
 }
 
 impl Watcher {
-    /// A synced watcher as asked for, starting at `start`.
+    /// A synced watcher as asked for, starting at `start`. `compacted` is the store's compact revision.
     pub(super) fn new(
         stream: u32,
         watch_id: i64,
         serial: u64,
         span: Span,
         start: i64,
+        compacted: i64,
         request: &WatchCreateRequest,
     ) -> Self {
         let filters = |filter: FilterType| request.filters.contains(&(filter as i32));
+        let starts_at_compaction = request.start_revision > 0 && start == compacted;
         Self {
             stream,
             watch_id,
             serial,
             span,
             start,
+            previous_from: start + i64::from(starts_at_compaction),
             bookmark_from: if request.start_revision == 0 { start - 1 } else { start },
             last: 0,
             progress: Progress::Synced,
@@ -107,6 +113,11 @@ impl Watcher {
             Progress::Synced => position.max(self.start - 1),
             Progress::Ready { next, .. } | Progress::Parked(next) => next - 1,
         }
+    }
+
+    /// Whether the watcher must be canceled if its events at `main` cannot have their previous versions.
+    pub(super) fn needs_previous(&self, main: i64) -> bool {
+        self.event_options.previous && main >= self.previous_from
     }
 
     /// Whether a bookmark at `position` may be sent: the watcher is synced and `position` has reached `bookmark_from`.

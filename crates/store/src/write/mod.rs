@@ -7,7 +7,7 @@ mod txn;
 use parking_lot::RwLockWriteGuard;
 
 use crate::model::change::Change;
-use crate::model::command::{Command, Op};
+use crate::model::command::Command;
 use crate::model::history::HistoryError;
 use crate::model::ids::MemberId;
 use crate::read::reply::Outcome;
@@ -56,9 +56,6 @@ impl SharedStore {
             let outcome = store.apply(command, self.history(), changes, &mut collector)?;
             let outcome =
                 outcome.map(|reply| collector.finish(reply, |main| self.pins().pin(main)));
-            if matches!((&outcome, command.op()), (Ok(_), Op::Compact(_))) {
-                self.pins().compacted();
-            }
             outcomes.push(outcome);
             applied();
         }
@@ -85,6 +82,8 @@ impl SharedStore {
         let mut store = self.store.write();
         // The exclusive lock prevents a reader from pinning a revision between this check and the removal.
         let upto = self.pins().lowest().map_or(upto, |pin| pin.min(upto));
-        store.compact_step(upto, rows_max, changes)
+        let has_more = store.compact_step(upto, rows_max, changes);
+        self.retain_from(store.trim.begun());
+        has_more
     }
 }

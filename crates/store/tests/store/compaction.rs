@@ -151,17 +151,23 @@ fn rows(chunk: bytes::Bytes) -> Vec<api::mvccpb::KeyValue> {
 }
 
 #[test]
-fn unread_stream_does_not_block_removal_forever() {
+fn unread_stream_delays_removal_until_it_expires() {
     let mut member = with_keys(3_000);
     let mut stream = member.store.range_stream(all_keys(), HEADER, 3_000).unwrap();
     stream.next().unwrap().unwrap();
-    for round in 0..3 {
+    let pinned = member.store.current_revision();
+    for _ in 0..4 {
         let ops: Vec<_> = (0..3_000).map(|n| Op::Put(put(&format!("k{n:05}"), "2"))).collect();
         member.apply_all(&ops);
         member.compact(member.store.current_revision()).unwrap();
         while member.step(500) {}
-        assert_eq!(member.store.read(Store::is_trimmed), round == 2);
+        assert_eq!(member.store.retained_revision(), pinned);
     }
+    member.store.expire_readers(pinned);
+    stream.next().unwrap().unwrap();
+    member.store.expire_readers(i64::MAX);
+    assert_eq!(member.store.retained_revision(), member.store.compact_revision());
+    member.trim();
     let last = stream.next().unwrap();
     assert!(matches!(last, Err(ReadError::Etcd(Error::Compacted))));
     assert!(stream.next().is_none());

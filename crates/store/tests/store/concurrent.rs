@@ -57,7 +57,7 @@ fn long_ranges_see_one_revision_during_concurrent_changes() {
         for value in 1..WRITES_MAX {
             member.apply(both_ends(value)).unwrap();
             let now = [0, 1].map(|reader| rounds[reader].load(Ordering::Relaxed));
-            // Two compactions during one range would fail it, so wait until each reader has completed a range.
+            // One compaction for each round of the readers.
             if now[0] > compacted_in[0] && now[1] > compacted_in[1] {
                 compacted_in = now;
                 let filler = put(&format!("k{:05}", value % FILLERS), "again");

@@ -135,6 +135,30 @@ fn a_deferred_response_survives_compaction() {
 }
 
 #[test]
+fn padding_completes_the_nested_messages_of_an_expired_response() {
+    let mut member = Member::new(0);
+    (0..50).for_each(|key| _ = member.put(&format!("k{key}"), "v"));
+    let nested = op(Request::RequestTxn(txn(vec![op(Request::RequestRange(all_keys()))])));
+    let delete = DeleteRangeRequest { prev_kv: true, ..delete("k", "l") };
+    let request = txn(vec![nested, op(Request::RequestDeleteRange(delete))]);
+    let Ok(Reply::Deferred(deferred)) = apply(&mut member, &Op::Txn(request), DEFER_ALL) else {
+        panic!("the response is not deferred");
+    };
+    let mut pieces = deferred.into_pieces(&member.store).unwrap();
+    let length = pieces.bytes_left();
+    let mut message = pieces.next(1).unwrap().unwrap().to_vec();
+    let revision = member.put("z", "1");
+    member.compact(revision).unwrap();
+    member.store.expire_readers(revision);
+    member.trim();
+    assert!(matches!(pieces.next(usize::MAX), Err(ReadError::Etcd(Error::Compacted))));
+    let mut padding = pieces.into_padding();
+    message.extend(std::iter::from_fn(|| padding.next(100)).flatten());
+    assert_eq!(message.len() as u64, length);
+    assert_eq!(api::etcdserverpb::TxnResponse::decode(&message[..]).unwrap().responses.len(), 2);
+}
+
+#[test]
 fn operations_are_counted_before_a_transaction_is_decoded() {
     let check = |request: &TxnRequest| check_txn_size(&request.encode_to_vec(), 128);
     let nest = |ops| op(Request::RequestTxn(txn(ops)));

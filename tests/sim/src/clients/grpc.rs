@@ -167,7 +167,7 @@ impl Connection {
         request: &impl Message,
     ) -> Result<R> {
         let (sent_at, baseline) = (clock::now(), Baseline::now());
-        let call = async { self.begin(method, request, true, false).await?.next_encoded().await };
+        let call = async { self.begin(method, request, true, false).await?.only_encoded().await };
         let response = timeout(self.request_timeout, call).await??;
         restrictions::note_success(self.server, method, sent_at);
         if let Some(header) = linearizable::header(method, request, &response) {
@@ -238,6 +238,17 @@ impl Call {
     /// The next response. Cancel safe. The end of the stream is an error.
     pub async fn next<R: Message + Default>(&mut self) -> Result<R> {
         self.next_encoded().await.map(decode)
+    }
+
+    /// The response of a unary call. A long one that fails midway is a whole message too, so the status decides.
+    async fn only_encoded(mut self) -> Result<Bytes> {
+        let response = self.next_encoded().await?;
+        while self.responses.data().await.transpose()?.is_some() {}
+        let trailers = self.responses.trailers().await?.context("no status")?;
+        if trailers.get("grpc-status").is_none_or(|status| status != "0") {
+            bail!("{}", message_of(&trailers));
+        }
+        Ok(response)
     }
 
     async fn next_encoded(&mut self) -> Result<Bytes> {

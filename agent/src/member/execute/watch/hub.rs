@@ -109,6 +109,11 @@ impl Hub {
         self.state.lock().watcher_count(stream)
     }
 
+    /// As [`store::watch::Hub::removable_revision`].
+    pub fn removable_revision(&self, compacted: i64, retained: i64) -> i64 {
+        self.state.lock().removable_revision(compacted, retained)
+    }
+
     pub(super) fn close(&self, stream: StreamId) {
         let mut state = self.state.lock();
         state.close(stream);

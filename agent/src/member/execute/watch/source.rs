@@ -3,13 +3,9 @@
 use std::ops::ControlFlow;
 use std::sync::Arc;
 
-use api::etcdserverpb::{RangeRequest, RangeResponse, ResponseHeader};
-use bytes::Bytes;
-use prost::Message;
+use api::etcdserverpb::ResponseHeader;
 use store::watch::WatchHistory;
-use store::{
-    History, HistoryError, LeaseId, ReadError, Record, RecordView, Revision, RowKind, SharedStore,
-};
+use store::{History, HistoryError, Record, Revision, RowKind, SharedStore};
 
 /// The member, as the watch service sees it.
 pub trait WatchSource: Send + Sync + 'static {
@@ -46,6 +42,10 @@ impl WatchHistory for StorePast {
         self.store.compact_revision()
     }
 
+    fn retained_revision(&self) -> i64 {
+        self.store.retained_revision()
+    }
+
     fn load(&self, revision: Revision) -> Result<Option<Record>, HistoryError> {
         let loaded = self.history.load(revision);
         self.store.wait_for_replacement()?;
@@ -58,13 +58,11 @@ impl WatchHistory for StorePast {
     }
 
     fn version_at(&self, key: &[u8], at: i64) -> Result<Option<Record>, HistoryError> {
-        let request =
-            RangeRequest { key: Bytes::copy_from_slice(key), revision: at, ..Default::default() };
-        match self.store.range(&request, &ResponseHeader::default()) {
-            Ok(encoded) => first_record(encoded),
-            Err(ReadError::History(error)) => Err(error),
-            // Compacted, which etcd answers with "no previous version" too.
-            Err(ReadError::Etcd(_)) => Ok(None),
+        let row = self.store.read(|store| store.row_at(key, at));
+        let Some(row) = row else { return Ok(None) };
+        match self.load(row)? {
+            None if at >= self.retained_revision() => Err(HistoryError::Missing(row)),
+            found => Ok(found),
         }
     }
 
@@ -79,22 +77,6 @@ impl WatchHistory for StorePast {
         self.store.wait_for_replacement()?;
         scanned
     }
-}
-
-/// The record of the first key of a range response the store has just encoded.
-fn first_record(encoded: Bytes) -> Result<Option<Record>, HistoryError> {
-    let response = RangeResponse::decode(encoded)
-        .map_err(|error| HistoryError::Io(format!("cannot decode a range response: {error}")))?;
-    Ok(response.kvs.first().map(|kv| {
-        Record::encode(&RecordView {
-            key: &kv.key,
-            create_revision: kv.create_revision,
-            mod_revision: kv.mod_revision,
-            version: kv.version,
-            value: &kv.value,
-            lease: LeaseId(kv.lease),
-        })
-    }))
 }
 
 #[cfg(test)]

@@ -331,6 +331,23 @@ async fn compaction_during_a_catch_up_cancels_the_watcher() {
 }
 
 #[tokio::test]
+async fn previous_values_are_read_below_the_compact_revision() {
+    let world = WatchFixture::start(options());
+    (0..10).for_each(|key| world.put(&format!("k{key}"), b"old"));
+    let mut client = world.open();
+    client.create(WatchCreateRequest { prev_kv: true, ..all_keys() });
+    client.created().await;
+    let (key, range_end) = ("k".into(), "l".into());
+    world.apply(Op::DeleteRange(DeleteRangeRequest { key, range_end, prev_kv: false }));
+    world.apply(Op::Compact(CompactionRequest { revision: 12, physical: false }));
+    assert_eq!(world.hub.removable_revision(12, 0), 11);
+    let events = client.next().await.unwrap().events;
+    let values = events.into_iter().map(|event| event.prev_kv.unwrap().value);
+    assert_eq!(Vec::from_iter(values), ["old"; 10]);
+    assert_eq!(world.hub.removable_revision(12, 0), 12);
+}
+
+#[tokio::test]
 async fn cancel_and_progress_requests_are_answered_on_the_stream() {
     let world = WatchFixture::start(options());
     let mut client = world.open();

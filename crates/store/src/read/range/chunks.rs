@@ -22,8 +22,7 @@ const CHUNK_ROWS_CEILING: u64 = 1 << 16;
 /// A stream of encoded `RangeResponse` messages, all read at one revision. The last message carries the header, `more`
 /// and `count`. The stream ends after the first error.
 ///
-/// Delays physical compaction while it exists, but not indefinitely: a stream that is still unfinished after more than
-/// two further compactions fails with `Compacted`.
+/// Delays physical compaction while it exists, until [`SharedStore::expire_readers`] makes it fail with `Compacted`.
 pub struct RangeChunks {
     shared: Arc<SharedStore>,
     header: ResponseHeader,

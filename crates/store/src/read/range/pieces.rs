@@ -11,6 +11,7 @@ use super::rows::Rows;
 use super::walk::Walk;
 use super::{CHUNK_ROWS_MAX, Shared, Stop, View, readable_revision};
 use crate::model::history::ReadError;
+use crate::read::padding::Padding;
 use crate::state::pins::Pin;
 use crate::state::shared::SharedStore;
 
@@ -27,6 +28,8 @@ pub struct RangePieces {
     tail: Bytes,
     pin: Option<Pin>,
     bytes_left: u64,
+    /// What was left when [`Self::next`] failed.
+    missing_bytes: u64,
     row_bytes_max: u64,
     /// [`Self::next_quick`] has failed once, and would probably copy more rows in vain.
     is_slow: bool,
@@ -60,6 +63,7 @@ impl RangePieces {
             tail,
             pin,
             bytes_left,
+            missing_bytes: 0,
             row_bytes_max: lengths.longest,
             is_slow: false,
         })
@@ -93,11 +97,18 @@ impl RangePieces {
             return Ok(None);
         }
         let piece = self.piece(bytes_max).map_err(Stop::into_error);
-        self.bytes_left = match &piece {
-            Ok(piece) => self.bytes_left - piece.len() as u64,
-            Err(_) => 0,
-        };
+        match &piece {
+            Ok(piece) => self.bytes_left -= piece.len() as u64,
+            Err(_) => self.missing_bytes = std::mem::take(&mut self.bytes_left),
+        }
         piece.map(Some)
+    }
+
+    /// Completes the message after [`Self::next`] has failed.
+    pub fn into_padding(self) -> Padding {
+        let mut padding = Padding::default();
+        padding.push_unknown(self.missing_bytes);
+        padding
     }
 
     /// Whether the rows have values, and [`Self::next_quick`] has found all of them in memory so far.

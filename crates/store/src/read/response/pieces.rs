@@ -14,6 +14,7 @@ use prost::encoding::{WireType, encode_key, encode_varint};
 use super::rows::RowRef;
 use crate::model::history::{HistoryError, ReadError};
 use crate::model::record::{Record, RecordView};
+use crate::read::padding::Padding;
 use crate::read::range::{RowLengths, row_len};
 use crate::state::budget::Reservation;
 use crate::state::pins::Pin;
@@ -141,6 +142,8 @@ enum Part {
         list: usize,
         tag: u32,
         next: usize,
+        /// The encoded length of those rows.
+        bytes: u64,
     },
 }
 
@@ -170,8 +173,9 @@ impl Layout<'_> {
         let mut length = (head.len() + tail.len()) as u64;
         parts.push_back(Part::Encoded(head));
         if let Ok(list) = self.lists.binary_search_by_key(&self.op, |list| list.op) {
-            parts.push_back(Part::Rows { list, tag, next: 0 });
-            length += self.lengths[list].total;
+            let bytes = self.lengths[list].total;
+            parts.push_back(Part::Rows { list, tag, next: 0, bytes });
+            length += bytes;
         }
         parts.push_back(Part::Encoded(tail));
         self.op += 1;
@@ -248,11 +252,32 @@ impl ResponsePieces {
             return Ok(None);
         }
         let mut piece = Vec::with_capacity(bytes_left.min(bytes_max as u64) as usize);
-        while piece.len() < bytes_max && self.append_next(&mut piece)? {}
+        if let Err(error) = self.fill(bytes_max, &mut piece) {
+            // The padding must continue where the last piece has ended.
+            self.parts.push_front(Part::Encoded(piece));
+            return Err(error);
+        }
         let left = if piece.is_empty() { None } else { bytes_left.checked_sub(piece.len() as u64) };
         let mismatch = || Error::Internal("etcdserver: row length differs from the index".into());
         self.bytes_left = left.ok_or_else(mismatch)?;
         Ok(Some(piece.into()))
+    }
+
+    /// Completes the message after [`Self::next`] has failed. Nested messages keep their lengths.
+    pub fn into_padding(self) -> Padding {
+        let mut padding = Padding::default();
+        for part in self.parts {
+            match part {
+                Part::Encoded(bytes) => padding.push_encoded(bytes),
+                Part::Rows { bytes, .. } => padding.push_unknown(bytes),
+            }
+        }
+        padding
+    }
+
+    fn fill(&mut self, bytes_max: usize, piece: &mut Vec<u8>) -> Result<(), ReadError> {
+        while piece.len() < bytes_max && self.append_next(piece)? {}
+        Ok(())
     }
 
     /// Appends one encoded part or one row; false at the end.
@@ -260,10 +285,12 @@ impl ResponsePieces {
         match self.parts.front_mut() {
             None => return Ok(false),
             Some(Part::Encoded(bytes)) => piece.extend_from_slice(bytes),
-            Some(Part::Rows { list, tag, next }) => {
+            Some(Part::Rows { list, tag, next, bytes }) => {
                 let list = &self.rows.lists[*list];
                 if let Some(row) = list.rows.get(*next) {
+                    let start = piece.len();
                     append_row(*tag, &self.rows.load(&self.shared, row)?, list.keys_only, piece);
+                    *bytes = bytes.saturating_sub((piece.len() - start) as u64);
                     *next += 1;
                     return Ok(true);
                 }

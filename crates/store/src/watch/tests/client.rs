@@ -151,7 +151,8 @@ impl Client {
         if response.compact_revision != 0 {
             assert_eq!(response.header.unwrap().revision, 0);
             assert!(response.compact_revision <= model.compacted);
-            assert!(watched.cursor + 1 < response.compact_revision);
+            let oldest_needed = watched.cursor + 1 - i64::from(watched.request.prev_kv);
+            assert!(oldest_needed < response.compact_revision);
         }
     }
 
@@ -198,8 +199,10 @@ impl Watched {
         assert_eq!(events.len(), expected.len(), "lost, repeated or torn: {events:?}");
         for (event, row) in events.into_iter().zip(expected) {
             let mut expected = proto_event(model, row);
-            let compacted = row.revision.main - 1 < model.compacted;
-            if !self.request.prev_kv || (compacted && event.prev_kv.is_none()) {
+            let main = row.revision.main;
+            let starts_at_compaction =
+                main == self.request.start_revision && main <= model.compacted;
+            if !self.request.prev_kv || (starts_at_compaction && event.prev_kv.is_none()) {
                 expected.prev_kv = None;
             }
             assert_eq!(event, expected);

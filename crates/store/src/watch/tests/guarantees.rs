@@ -37,6 +37,8 @@ enum Step {
     Overflow,
     /// Compacts at this many revisions before the current one.
     Compact(i64),
+    /// Removes all compacted rows, whichever watcher needs them.
+    Expire,
     Create(usize, Box<WatchCreateRequest>, i64),
     Cancel(usize, i64),
     RequestBookmark(usize),
@@ -82,8 +84,9 @@ impl World {
                 hub.resync(model.current);
             }
             Step::Compact(back) => {
-                model.compacted = model.compacted.max(model.current - back);
+                model.compact_around(hub, model.compacted.max(model.current - back));
             }
+            Step::Expire => model.removable = model.compacted,
             Step::Create(client, request, back) => {
                 let mut request = *request;
                 if request.start_revision > 0 {
@@ -217,7 +220,8 @@ fn step() -> impl Strategy<Value = Step> {
         12 => (edits, any::<bool>()).prop_map(|(edits, cold)| Step::Write(edits, cold)),
         8 => (1..4usize).prop_map(Step::Feed),
         1 => Just(Step::Overflow),
-        1 => (0..12i64).prop_map(Step::Compact),
+        2 => (0..12i64).prop_map(Step::Compact),
+        1 => Just(Step::Expire),
         4 => create(),
         1 => (0..STREAMS, 0..4i64).prop_map(|(client, id)| Step::Cancel(client, id)),
         2 => (0..STREAMS).prop_map(Step::RequestBookmark),

@@ -8,7 +8,7 @@ use crate::model::change::{Previous, Row, RowKind};
 use crate::model::history::HistoryError;
 use crate::model::ids::Revision;
 use crate::model::record::{Record, RecordView};
-use crate::watch::WatchHistory;
+use crate::watch::{Hub, WatchHistory};
 
 /// Every row ever written.
 #[derive(Debug)]
@@ -16,6 +16,8 @@ pub(super) struct Model {
     pub(super) rows: Vec<Row>,
     pub(super) current: i64,
     pub(super) compacted: i64,
+    /// Physical compaction has not passed this revision.
+    pub(super) removable: i64,
 }
 
 /// One change of a write: a key, and a value or a deletion.
@@ -23,7 +25,7 @@ pub(super) type Edit = (u8, Option<Vec<u8>>);
 
 impl Model {
     pub(super) fn new() -> Self {
-        Self { rows: Vec::new(), current: 1, compacted: 0 }
+        Self { rows: Vec::new(), current: 1, compacted: 0, removable: i64::MAX }
     }
 
     /// Applies edits as one revision. Skips deletions of absent keys and repeated keys, except for the deletion of a
@@ -49,6 +51,12 @@ impl Model {
         rows
     }
 
+    /// Compacts at `main`, and removes only the rows that `hub` can spare.
+    pub(super) fn compact_around(&mut self, hub: &Hub, main: i64) {
+        self.removable = hub.removable_revision(main, self.retained_revision());
+        self.compacted = main;
+    }
+
     /// The row that is the key's value at a revision.
     fn live(&self, key: &[u8], at: i64) -> Option<&Row> {
         let last = |row: &&Row| row.record.view().key == key && row.revision.main <= at;
@@ -57,13 +65,14 @@ impl Model {
 
     /// Whether compaction has removed the row: something newer was there already.
     fn is_removed(&self, row: &Row) -> bool {
+        let retained = self.retained_revision();
         let superseded = |other: &Row| {
             other.record.view().key == row.record.view().key
                 && other.revision > row.revision
-                && other.revision.main <= self.compacted
+                && other.revision.main <= retained
         };
-        let dead = row.kind == RowKind::Delete && row.revision.main < self.compacted;
-        row.revision.main <= self.compacted && (dead || self.rows.iter().any(superseded))
+        let dead = row.kind == RowKind::Delete && row.revision.main < retained;
+        row.revision.main <= retained && (dead || self.rows.iter().any(superseded))
     }
 }
 
@@ -112,13 +121,17 @@ impl WatchHistory for Model {
         self.compacted
     }
 
+    fn retained_revision(&self) -> i64 {
+        self.compacted.min(self.removable)
+    }
+
     fn load(&self, revision: Revision) -> Result<Option<Record>, HistoryError> {
         let row = self.rows.iter().find(|row| row.revision == revision);
         Ok(row.filter(|row| !self.is_removed(row)).map(|row| row.record.clone()))
     }
 
     fn version_at(&self, key: &[u8], at: i64) -> Result<Option<Record>, HistoryError> {
-        let row = if at >= self.compacted { self.live(key, at) } else { None };
+        let row = if at >= self.retained_revision() { self.live(key, at) } else { None };
         Ok(row.map(|row| row.record.clone()))
     }
 

@@ -477,10 +477,7 @@ fn compaction_in_the_middle_of_a_large_message_ends_the_stream() {
 
 #[test]
 fn compaction_before_a_large_message_begins_affects_only_its_watcher() {
-    let without_previous = ["0 @6 a-6 b-6 c-6 d-6", "0 @7 e=7", "1 @7 e=7"];
-    for (compacted, expected) in
-        [(6, &without_previous[..]), (7, &["1 @7 e=7", "0 @0 canceled compacted=7"][..])]
-    {
+    for compacted in [6, 7] {
         let mut scene = after_large_deletion();
         scene.put(b'e', b"");
         scene.create(WatchCreateRequest { prev_kv: true, ..from(6) });
@@ -492,8 +489,53 @@ fn compaction_before_a_large_message_begins_affects_only_its_watcher() {
             assert!(scene.client.read(&mut scene.hub, &scene.model, 500));
         }
         scene.model.compacted = compacted;
-        assert_eq!(scene.sent(), expected);
+        assert_eq!(scene.sent(), ["1 @7 e=7", &format!("0 @0 canceled compacted={compacted}")]);
     }
+}
+
+#[test]
+fn large_message_delays_the_removal_of_its_rows_until_it_is_sent() {
+    let mut scene = after_large_deletion();
+    scene.put(b'e', b"");
+    scene.create(WatchCreateRequest { prev_kv: true, ..from(6) });
+    scene.sent();
+    scene.catch_up();
+    scene.model.compact_around(&scene.hub, 7);
+    assert_eq!(scene.model.removable, 5);
+    assert_eq!(scene.hub.removable_revision(7, 6), 7, "an expired run delays nothing");
+    assert_eq!(scene.sent(), ["0 @6 a-6 b-6 c-6 d-6", "0 @7 e=7"]);
+    assert_eq!(scene.hub.removable_revision(7, 5), 7);
+}
+
+/// Regression test: quota compaction followed a deletion at once, and the events came without their previous values.
+#[test]
+fn watcher_gets_previous_values_at_the_compact_revision_or_is_canceled() {
+    for (is_expired, expected) in [(false, "0 @3 a-3"), (true, "0 @0 canceled compacted=3")] {
+        let mut scene = Scene::new(Limits::default());
+        scene.put(b'a', b"old");
+        scene.create(WatchCreateRequest { prev_kv: true, ..all_keys() });
+        scene.sent();
+        let rows = scene.model.write(&[(b'a', None)], true);
+        scene.model.compact_around(&scene.hub, 3);
+        scene.hub.feed(&rows);
+        assert_eq!((scene.model.removable, scene.hub.removable_revision(3, 2)), (2, 2));
+        if is_expired {
+            scene.model.removable = 3;
+        }
+        scene.catch_up();
+        assert_eq!(scene.sent(), [expected]);
+        assert_eq!(scene.hub.removable_revision(3, 2), 3);
+    }
+}
+
+#[test]
+fn watcher_created_at_the_compact_revision_goes_without_previous_values() {
+    let mut scene = after_large_deletion();
+    scene.model.compacted = 6;
+    scene.create(WatchCreateRequest { prev_kv: true, ..from(6) });
+    assert_eq!(scene.hub.removable_revision(6, 0), 6);
+    scene.catch_up();
+    assert_eq!(scene.sent(), ["0 @6 created", "0 @6 a-6 b-6 c-6 d-6"]);
 }
 
 #[test]

@@ -122,8 +122,9 @@ impl Watcher<'_> {
             Some(state) if is_modelled(key) => state.keys.get(key),
             _ => return Ok(()),
         };
-        // As in etcd, an event has no `prev_kv` if the revision before it is compacted.
-        let may_be_compacted = event.prev_kv.is_none() && before < compacted_max;
+        // As in etcd, a watcher that starts at the compact revision has no `prev_kv` for that revision.
+        let is_first = before + 1 == self.request.start_revision;
+        let may_be_compacted = event.prev_kv.is_none() && is_first && before < compacted_max;
         if may_be_compacted || event.prev_kv.as_ref() == expected {
             Ok(())
         } else {
@@ -137,7 +138,8 @@ impl Watcher<'_> {
             return Ok(());
         }
         trace::count("model: compacted watcher checked");
-        if compacted <= self.position + 1 {
+        let oldest_needed = self.position + 1 - i64::from(self.request.prev_kv);
+        if compacted <= oldest_needed {
             return Err("the watcher was cancelled, but needs no compacted revision".to_owned());
         }
         if compacted > received.compacted_max {
