@@ -82,9 +82,7 @@ async fn size_reaches_the_quota_at_nospace_for_values_of_any_size() {
         let size = Some(status.db_size.unsigned_abs());
         assert_eq!(sample(&page, "etcd_mvcc_db_total_size_in_bytes"), size);
         assert_eq!(sample(&page, "etcd_mvcc_db_total_size_in_use_in_bytes"), size);
-        // SQLite's overhead makes the file larger than the data, and compression smaller.
-        let is_compressed = value_bytes > 1_000;
-        assert_eq!(sample(&page, "quorate_database_file_bytes") < size, is_compressed);
+        assert!(sample(&page, "quorate_database_file_bytes") < size, "the values are compressed");
         member.running.stop().await;
     }
 }

@@ -8,7 +8,6 @@ use crate::compare::footprint::Values;
 use crate::compare::options::Bench;
 use crate::compare::outcome::Outcome;
 use crate::compare::rounds::load_keys;
-use crate::compare::server::ServerKind;
 use crate::compare::{cases, database_file, large};
 
 const RESTART: Option<Bar> = Some(Bar::new(0.7, 0.15));
@@ -36,8 +35,7 @@ pub fn run(bench: &Bench, members: usize, outcome: &mut Outcome) -> Result<()> {
     Ok(())
 }
 
-/// Like [`run`] with gigabytes of values, after SIGKILL, and with the database out of the page cache. An earlier build
-/// starts on the data that ours has written, as after a rollback.
+/// Like [`run`] with gigabytes of values, after SIGKILL, and with the database out of the page cache.
 ///
 /// # Errors
 /// As [`run`].
@@ -46,18 +44,17 @@ pub fn run_cold(bench: &Bench, members: usize, outcome: &mut Outcome) -> Result<
         return Ok(());
     }
     let (gigabytes, mut times) = (bench.options.gigabytes, Values::new());
-    for servers in bench.servers.chunk_by(|_, next| next.kind == ServerKind::Earlier) {
-        bench.say(format!("{}: restart on {gigabytes} GB", servers[0].kind.label()));
-        let mut cluster = Cluster::start_large(bench, &servers[0], 1)?;
+    for server in &bench.servers {
+        bench.say(format!("{}: restart on {gigabytes} GB", server.kind.label()));
+        let mut cluster = Cluster::start_large(bench, server, 1)?;
         let endpoints = cluster.endpoints()?;
         load_keys(
             &cluster,
             &cases::bulk_by_size(endpoints.clone(), gigabytes, large::VALUE_BYTES),
         )?;
-        for server in servers.iter().cycle().take(servers.len() * bench.options.repeats()) {
+        for _ in 0..bench.options.repeats() {
             cluster.killer(&endpoints[0])?();
             database_file::uncache(&database_file::find(&cluster.directory(&endpoints[0])?)?)?;
-            cluster.server = server.clone();
             times.entry(server.kind).or_default().push(cluster.start_members()?.as_secs_f64());
         }
     }
