@@ -257,9 +257,9 @@ async fn kill_while_it_writes(ours: &Server, words: &[String], data_dir: &Path) 
 
 /// Waits until the restore has written part of the new database.
 pub async fn writes_in(data_dir: &Path) {
-    let database = data_dir.join("unfinished/member/snap/incoming-00000001.db");
+    let history = data_dir.join("unfinished/member/snap/history-incoming-00000001/0000000001.rows");
     eventually("something is written", async || {
-        std::fs::metadata(&database).ok().filter(|file| file.len() > 1 << 20)
+        std::fs::metadata(&history).ok().filter(|file| file.len() > 0)
     })
     .await;
 }

@@ -40,7 +40,6 @@ pub fn storage_version(cluster: Option<&str>) -> String {
 }
 
 /// Writes the whole state as a database file of etcd, with all v2 data: for the local operator. Blocks.
-/// A state can be written only once.
 ///
 /// # Errors
 /// When writing to the sink fails, the database cannot be read, or something does not fit the format.
