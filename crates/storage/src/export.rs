@@ -290,7 +290,7 @@ impl Export {
     ) -> Result<(), E> {
         let mut changed = self.uncommitted.roles.clone();
         for name in self.limit_roles()? {
-            let role = Role { name: name.clone(), permissions: Vec::new() };
+            let role = Role { name: name.clone(), ..Role::default() };
             changed.insert(name, Some(role.to_message().encode_to_vec()));
         }
         merge(&changed, visit, |stored| self.each_named(Table::ROLE, stored))

@@ -73,9 +73,7 @@ fn batches() -> Vec<Batch> {
         changes.extend([
             Change::AlarmRaised(AlarmMember { member_id: number, alarm: 1 }),
             Change::Auth(AuthChange::User(user)),
-            Change::Auth(AuthChange::Role(
-                Role { name: name.clone(), permissions: Vec::new() }.into(),
-            )),
+            Change::Auth(AuthChange::Role(Role { name: name.clone(), ..Role::default() }.into())),
             Change::MemberAttributes(MemberAttributes { member, name, client_urls: Vec::new() }),
         ]);
     }

@@ -25,7 +25,7 @@ pub mod watch;
 mod write;
 
 pub use model::auth::{
-    AuthChange, AuthInfo, AuthOp, Origin, PasswordHash, ROOT, Role, Token, User,
+    AuthChange, AuthInfo, AuthOp, Origin, PasswordHash, ROOT, Role, RolePermissions, Token, User,
 };
 pub use model::change::{Change, MemberAttributes, Previous, Row, RowKind};
 pub use model::check::{check_delete_range, check_put, check_range, check_txn};

@@ -40,7 +40,7 @@ pub async fn get(member: &Member, access: &Access, raw: Bytes) -> Result<Frame, 
     let permit = access.permit(member, |store, who| store.auth().check_role_get(who, &role))?;
     let perm = member.store.read(|store| {
         let found = store.auth().role(&role).ok_or(Error::RoleNotFound)?;
-        Ok::<_, Error>(if role == ROOT { vec![everything()] } else { found.permissions.clone() })
+        Ok::<_, Error>(if role == ROOT { vec![everything()] } else { found.permissions.to_vec() })
     })?;
     permit.confirm(member)?;
     Ok(Frame::encode(&AuthRoleGetResponse { header: Some(member.header()), perm }))

@@ -161,7 +161,7 @@ fn metadata_is_exported_or_reported_absent() {
         name: "m1".to_owned(),
         client_urls: vec!["http://127.0.0.1:2379".to_owned()],
     };
-    let role = |name: &str| Role { name: name.to_owned(), permissions: Vec::new() };
+    let role = |name: &str| Role { name: name.to_owned(), ..Role::default() };
     backend.enqueue(batch(
         1,
         vec![
@@ -284,9 +284,7 @@ fn table_changes(tree: &mut Tree, round: i64, written: &[i64], deleted: &[i64]) 
             Change::Lease { id: LeaseId(number), ttl_s: round },
             Change::AlarmRaised(alarm(number)),
             Change::Auth(AuthChange::User(user)),
-            Change::Auth(AuthChange::Role(
-                Role { name: name.clone(), permissions: Vec::new() }.into(),
-            )),
+            Change::Auth(AuthChange::Role(Role { name: name.clone(), ..Role::default() }.into())),
             Change::MemberAttributes(MemberAttributes { member, name, client_urls }),
         ]);
         let new = New { value: round.to_string().as_str().into(), ..New::default() };

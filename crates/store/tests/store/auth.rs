@@ -90,7 +90,7 @@ fn roles_of(member: &Member, user: &str) -> Vec<String> {
 }
 
 fn permissions_of(member: &Member, role: &str) -> Vec<Permission> {
-    member.store.read(|store| store.auth().role(role).unwrap().permissions.clone())
+    member.store.read(|store| store.auth().role(role).unwrap().permissions.to_vec())
 }
 
 fn auth_changes(member: &Member) -> Vec<&AuthChange> {

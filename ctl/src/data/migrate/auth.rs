@@ -111,7 +111,7 @@ fn parse(snapshot: &Path) -> Result<State, ReadError> {
     Ok(State {
         is_enabled: file.auth()?.is_enabled,
         users: file.users()?.iter().map(|user| (user.name.clone(), user.to_message())).collect(),
-        roles: roles.map(|role| (role.name, role.permissions)).collect(),
+        roles: roles.map(|role| (role.name, role.permissions.to_vec())).collect(),
     })
 }
 

@@ -61,7 +61,7 @@ fn auth(store: &Store) -> u64 {
         (&user.name, &user.password.0, user.no_password, &user.roles).hash(&mut hasher);
     }
     for role in auth.roles() {
-        (&role.name, &role.permissions).hash(&mut hasher);
+        (&role.name, role.permissions.to_vec()).hash(&mut hasher);
     }
     hasher.finish()
 }

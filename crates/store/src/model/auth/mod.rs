@@ -2,13 +2,14 @@
 
 mod op;
 mod origin;
+mod permissions;
 mod user;
 
 use std::sync::Arc;
 
 pub use op::{AuthOp, Token};
 pub use origin::{AuthInfo, Origin};
-pub(crate) use user::place_of;
+pub use permissions::RolePermissions;
 pub use user::{PasswordHash, Role, User};
 
 /// Name of the user that must exist before authentication is enabled, and of the role that may do
@@ -47,14 +48,11 @@ impl AuthChange {
         !matches!(self, Self::TokenAssigned { .. } | Self::TokensRevoked(_))
     }
 
-    /// The approximate size of the change's roles or permissions, which have no limit.
+    /// The approximate memory that the change adds for its roles or permissions, which have no limit.
     pub fn list_bytes(&self) -> usize {
         match self {
             Self::User(user) => user.roles.iter().map(|it| size_of_val(it) + it.len()).sum(),
-            Self::Role(role) => {
-                let permissions = role.permissions.iter();
-                permissions.map(|it| size_of_val(it) + it.key.len() + it.range_end.len()).sum()
-            }
+            Self::Role(role) => role.permissions.unshared_bytes(),
             _ => 0,
         }
     }

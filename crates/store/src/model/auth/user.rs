@@ -5,6 +5,8 @@ use std::fmt;
 use api::authpb;
 use bytes::Bytes;
 
+use super::permissions::RolePermissions;
+
 /// A password hash, normally in bcrypt's text format. `Debug` output omits the value.
 #[derive(Clone, Default, PartialEq, Eq)]
 pub struct PasswordHash(pub Bytes);
@@ -67,8 +69,8 @@ impl User {
 pub struct Role {
     /// The role name.
     pub name: String,
-    /// Sorted by key, then by range end. No two permissions have the same range.
-    pub permissions: Vec<authpb::Permission>,
+    /// The key ranges that the role may read or write.
+    pub permissions: RolePermissions,
 }
 
 impl Role {
@@ -76,20 +78,13 @@ impl Role {
     pub fn to_message(&self) -> authpb::Role {
         authpb::Role {
             name: Bytes::copy_from_slice(self.name.as_bytes()),
-            key_permission: self.permissions.clone(),
+            key_permission: self.permissions.to_vec(),
         }
     }
 
     /// The inverse of [`Self::to_message`]; `None` when the name is not text.
     pub fn from_message(message: authpb::Role) -> Option<Self> {
-        let mut permissions = message.key_permission;
-        permissions.sort_by(|a, b| place_of(a).cmp(&place_of(b)));
-        permissions.dedup_by(|later, kept| place_of(later) == place_of(kept));
+        let permissions = message.key_permission.into_iter().collect();
         Some(Self { name: String::from_utf8(message.name.to_vec()).ok()?, permissions })
     }
-}
-
-/// The key by which permissions are sorted and deduplicated.
-pub(crate) fn place_of(permission: &authpb::Permission) -> (&[u8], &[u8]) {
-    (&permission.key, &permission.range_end)
 }

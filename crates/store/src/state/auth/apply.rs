@@ -9,9 +9,7 @@ use bytes::Bytes;
 
 use super::rights::EffectivePermissions;
 use super::{Account, Auth};
-use crate::model::auth::{
-    AuthChange, AuthInfo, AuthOp, PasswordHash, ROOT, Role, Token, User, place_of,
-};
+use crate::model::auth::{AuthChange, AuthInfo, AuthOp, PasswordHash, ROOT, Role, Token, User};
 
 impl Auth {
     /// Applies one operation that was found to be permitted.
@@ -175,7 +173,7 @@ impl Auth {
         if self.roles.contains_key(name) {
             return Err(Error::RoleAlreadyExist);
         }
-        self.put_role(Role { name: name.to_owned(), permissions: Vec::new() }, changes);
+        self.put_role(Role { name: name.to_owned(), ..Role::default() }, changes);
         self.advance(changes);
         Ok(())
     }
@@ -217,11 +215,7 @@ impl Auth {
             return Err(Error::InvalidAuthMgmt);
         }
         let mut role = self.role(name).ok_or(Error::RoleNotFound)?.clone();
-        let place = place_of(permission);
-        match role.permissions.binary_search_by(|known| place_of(known).cmp(&place)) {
-            Ok(at) => role.permissions[at].perm_type = permission.perm_type,
-            Err(at) => role.permissions.insert(at, own(permission)),
-        }
+        role.permissions.grant(own(permission));
         self.change_role(role, changes);
         Ok(())
     }
@@ -234,9 +228,7 @@ impl Auth {
         changes: &mut Vec<AuthChange>,
     ) -> Result<(), Error> {
         let mut role = self.role(name).ok_or(Error::RoleNotFound)?.clone();
-        let before = role.permissions.len();
-        role.permissions.retain(|known| known.key != key || known.range_end != range_end);
-        if role.permissions.len() == before {
+        if !role.permissions.revoke(key, range_end) {
             return Err(Error::PermissionNotGranted);
         }
         self.change_role(role, changes);
