@@ -146,9 +146,8 @@ fn writer_reports_progress_within_one_large_batch() {
         flush(&backend);
         backend.writer_progress().steps - before
     };
-    let inserted = (2..=ROWS).map(|main| row(main, 1_000)).collect();
-    let small = steps_of(batch(1, vec![row(1, 1)]));
-    assert!(steps_of(batch(2, inserted)) >= small + 10);
+    let inserted = (2..=ROWS).map(|main| row(main, 2_000)).collect();
+    assert!(steps_of(batch(1, inserted)) >= 30);
 }
 
 #[test]
@@ -436,7 +435,7 @@ fn full_disk_is_reported_loses_nothing_and_clears_automatically() {
     assert_eq!(scan(&backend, 1, i64::MAX).len(), 1_999, "reads are served");
     backend.set_disk_full(false);
     assert_eq!(flush(&backend), Some(LogPosition::new(1, 2)));
-    until("writes are accepted", || backend.health() == Health::Good);
+    assert_eq!(backend.health(), Health::Good);
     assert_eq!(scan(&backend, 1, i64::MAX).len(), 1_999);
 }
 
