@@ -5,10 +5,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use parking_lot::RwLock;
-use rustls::server::NoServerSessionStorage;
-use rustls::{ServerConfig, ServerConnection};
+use rustls::crypto::CryptoProvider;
+use rustls::server::{Acceptor, ClientHello, NoServerSessionStorage};
+use rustls::{NamedGroup, ServerConfig, ServerConnection};
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio_rustls::TlsAcceptor;
+use tokio_rustls::LazyConfigAcceptor;
 
 use crate::contents::{Checksum, Contents};
 use crate::crl::Revoked;
@@ -80,13 +81,41 @@ struct Shared {
 /// The configuration for new handshakes.
 #[derive(Debug)]
 struct Loaded {
-    config: Arc<ServerConfig>,
+    config: Configs,
     /// For [`Server::screen`], which checks `revoked` after the handshake.
-    config_without_crl: Arc<ServerConfig>,
+    config_without_crl: Configs,
     revoked: Arc<Revoked>,
     expiry: Expiry,
     trusted: Vec<TrustedCertificate>,
     sum: Checksum,
+}
+
+/// rustls prefers P-384 to X25519 and P-256 whatever the client's order. Most clients would need a second round trip for it,
+/// and it takes several times the CPU time. So only a client that lists P-384 first is offered it.
+#[derive(Debug, Clone)]
+struct Configs {
+    with_p384: Arc<ServerConfig>,
+    without_p384: Arc<ServerConfig>,
+}
+
+impl Configs {
+    fn choose(self, hello: &ClientHello<'_>) -> Arc<ServerConfig> {
+        use NamedGroup::{X25519, secp256r1, secp384r1};
+        let mut groups = hello.named_groups().unwrap_or_default().iter();
+        match groups.find(|group| matches!(group, X25519 | secp256r1 | secp384r1)) {
+            Some(X25519 | secp256r1) => self.without_p384,
+            _ => self.with_p384,
+        }
+    }
+
+    fn without_http2(&self) -> Self {
+        let [with_p384, without_p384] = [&self.with_p384, &self.without_p384].map(|config| {
+            let mut config = ServerConfig::clone(config);
+            config.alpn_protocols.retain(|name| name != Alpn::H2.name());
+            Arc::new(config)
+        });
+        Self { with_p384, without_p384 }
+    }
 }
 
 /// A connection whose handshake succeeded.
@@ -130,7 +159,7 @@ impl Server {
     where
         S: AsyncRead + AsyncWrite + Unpin,
     {
-        let config = Arc::clone(&self.0.loaded.read().config);
+        let config = self.0.loaded.read().config.clone();
         self.accept_with(config, stream).await
     }
 
@@ -139,9 +168,8 @@ impl Server {
     where
         S: AsyncRead + AsyncWrite + Unpin,
     {
-        let mut config = ServerConfig::clone(&self.0.loaded.read().config);
-        config.alpn_protocols.retain(|name| name != Alpn::H2.name());
-        self.accept_with(Arc::new(config), stream).await
+        let config = self.0.loaded.read().config.without_http2();
+        self.accept_with(config, stream).await
     }
 
     /// As [`Server::accept`], but completes the handshake with a client whose only fault is a revoked certificate.
@@ -166,18 +194,21 @@ impl Server {
 
     async fn accept_with<S>(
         &self,
-        config: Arc<ServerConfig>,
+        configs: Configs,
         stream: S,
     ) -> Result<Accepted<S>, HandshakeError>
     where
         S: AsyncRead + AsyncWrite + Unpin,
     {
-        let acceptor = TlsAcceptor::from(config);
         let set_limit =
             |session: &mut ServerConnection| session.set_buffer_limit(Some(SEND_BYTES_MAX));
-        let timeout = self.0.policy.handshake_timeout;
-        let handshake =
-            within(timeout, acceptor.accept_with(ReadAhead::new(stream), set_limit)).await;
+        let handshake = async {
+            let begun =
+                LazyConfigAcceptor::new(Acceptor::default(), ReadAhead::new(stream)).await?;
+            let config = configs.choose(&begun.client_hello());
+            begun.into_stream_with(config, set_limit).await
+        };
+        let handshake = within(self.0.policy.handshake_timeout, handshake).await;
         handshake.and_then(accepted).inspect_err(|_| {
             self.0.refused.fetch_add(1, Ordering::Relaxed);
         })
@@ -247,9 +278,24 @@ fn configure(
     identity: &Identity,
     verifier: Option<Verifier>,
     policy: &Policy,
+) -> Result<Configs, Error> {
+    let verifier = verifier.map(Arc::new);
+    let mut provider = CryptoProvider::clone(&policy.provider());
+    provider.kx_groups.retain(|group| group.name() != NamedGroup::secp384r1);
+    Ok(Configs {
+        with_p384: configure_with(policy.provider(), identity, verifier.clone(), policy)?,
+        without_p384: configure_with(Arc::new(provider), identity, verifier, policy)?,
+    })
+}
+
+fn configure_with(
+    provider: Arc<CryptoProvider>,
+    identity: &Identity,
+    verifier: Option<Arc<Verifier>>,
+    policy: &Policy,
 ) -> Result<Arc<ServerConfig>, Error> {
     let is_asking = verifier.is_some();
-    let builder = ServerConfig::builder_with_provider(policy.provider())
+    let builder = ServerConfig::builder_with_provider(provider)
         .with_protocol_versions(&policy.versions())
         .map_err(|error| {
             Error::Options(format!(
@@ -257,7 +303,7 @@ fn configure(
             ))
         })?;
     let builder = match verifier {
-        Some(verifier) => builder.with_client_cert_verifier(Arc::new(verifier)),
+        Some(verifier) => builder.with_client_cert_verifier(verifier),
         None => builder.with_no_client_auth(),
     };
     let mut config = builder.with_cert_resolver(identity.shown.clone());

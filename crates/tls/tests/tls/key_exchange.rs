@@ -46,6 +46,18 @@ async fn clients_without_ml_kem_connect() {
     }
 }
 
+/// A client sends a key share for its first group, so any other choice would cost a round trip.
+#[tokio::test]
+async fn server_takes_the_first_group_of_a_client_without_ml_kem() {
+    let mut groups = [kx_group::X25519, kx_group::SECP256R1, kx_group::SECP384R1];
+    for _ in 0..groups.len() {
+        for version in [&TLS12, &TLS13] {
+            assert_eq!(negotiated(version, &groups).await, groups[0].name());
+        }
+        groups.rotate_left(1);
+    }
+}
+
 #[tokio::test]
 async fn every_key_type_signs_handshakes_on_both_ends() {
     let folder = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/tls/made_by_openssl");
