@@ -1,6 +1,7 @@
 //! `quorate gateway start`: forwards TCP connections to the members, round robin.
 
 mod command;
+mod relay;
 
 use std::io;
 use std::process::ExitCode;
@@ -8,7 +9,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, bail};
-use tokio::io::copy_bidirectional;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::runtime::Builder;
 use transport::admission::Admission;
@@ -102,10 +102,11 @@ async fn serve(listener: TcpListener, members: Arc<Members<Address>>) {
 }
 
 /// Copies bytes in both directions until both sides close. Closes the client if no member is reachable.
-async fn forward(mut client: Socket, members: &Arc<Members<Address>>) -> io::Result<()> {
+async fn forward(client: Socket, members: &Arc<Members<Address>>) -> io::Result<()> {
     client.set_nodelay()?;
+    let Socket::Tcp(mut client) = client else { unreachable!("the gateway listens only on TCP") };
     let Some(mut member) = connect(members).await else { return Ok(()) };
-    copy_bidirectional(&mut client, &mut member).await.map(drop)
+    relay::relay(&mut client, &mut member).await
 }
 
 async fn connect(members: &Arc<Members<Address>>) -> Option<TcpStream> {
