@@ -34,7 +34,11 @@ impl Pairs {
 
     fn bytes(self, out: &mut dyn Write, bytes: &[u8]) -> io::Result<()> {
         if self.hex {
-            bytes.iter().try_for_each(|byte| write!(out, "\\x{byte:02x}"))?;
+            let digits = base16ct::lower::encode_string(bytes);
+            let (pairs, _) = digits.as_bytes().as_chunks();
+            let escaped: Vec<_> =
+                pairs.iter().map(|&[high, low]| [b'\\', b'x', high, low]).collect();
+            out.write_all(escaped.as_flattened())?;
         } else {
             out.write_all(bytes)?;
         }
