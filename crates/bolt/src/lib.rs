@@ -8,7 +8,7 @@
 //!
 //! - [`Writer`], [`BucketWriter`]: write a file from sorted pairs, page by page.
 //! - [`Sequential`]: lets a writer send a file to a stream, given its [`Outline`].
-//! - [`Reader`], [`Bucket`]: iterate over a bucket in key order, with one page in memory per tree level.
+//! - [`Reader`], [`Bucket`]: iterate over a bucket in key order, with a small read-ahead and one page per tree level in memory.
 //! - [`Reader::check`]: verifies that each page is either in use or free, exactly once.
 
 mod format;

@@ -4,6 +4,7 @@ use super::Reader;
 use super::error::ReadError;
 use super::run::PageSpan;
 use super::walk::{Root, Step, Walk};
+use super::window::Window;
 use crate::format::{COUNT_FOLLOWS, HEADER_BYTES, Kind, META_PAGES, PageId, u64_at};
 
 /// Maximum nesting depth of buckets. etcd's are never nested.
@@ -31,14 +32,18 @@ struct Check<'a> {
     reader: &'a Reader,
     visited: Vec<u64>,
     census: PageCensus,
+    visit: &'a mut dyn FnMut(&[u8], &[u8]),
 }
 
-pub(super) fn check(reader: &Reader) -> Result<PageCensus, ReadError> {
+pub(super) fn check(
+    reader: &Reader,
+    visit: &mut dyn FnMut(&[u8], &[u8]),
+) -> Result<PageCensus, ReadError> {
     let pages = reader.meta.pages;
     let words =
         usize::try_from(pages.div_ceil(64)).expect("the page count is bounded by the file size");
     let census = PageCensus { pages, ..PageCensus::default() };
-    let mut check = Check { reader, visited: vec![0; words], census };
+    let mut check = Check { reader, visited: vec![0; words], census, visit };
     check.mark_visited(PageId(0), META_PAGES)?;
     check.bucket(Root::Page(reader.meta.root), 0)?;
     let free = check.freelist()?;
@@ -76,6 +81,9 @@ impl Check<'_> {
                 }
                 Step::Entry { page, entry } => (page, entry),
             };
+            if depth <= 1 {
+                (self.visit)(&entry.key, if entry.is_bucket { &[] } else { &entry.value });
+            }
             if !entry.is_bucket {
                 self.census.keys += 1;
                 continue;
@@ -95,7 +103,8 @@ impl Check<'_> {
     /// if there is no free list.
     fn freelist(&mut self) -> Result<Option<u64>, ReadError> {
         let Some(id) = self.reader.meta.freelist else { return Ok(None) };
-        let run = PageSpan::open(self.reader, id)?;
+        let window = &mut Window::new(self.reader);
+        let run = PageSpan::open(window, id)?;
         if run.kind != Kind::Freelist {
             return Err(self.reader.damaged(id, "expected a freelist page"));
         }
@@ -103,11 +112,11 @@ impl Check<'_> {
         let mut at = HEADER_BYTES as u64;
         let mut count = u64::from(run.count);
         if run.count == COUNT_FOLLOWS {
-            count = u64_at(&run.read(self.reader, at, FREE_BYTES)?, 0);
+            count = u64_at(&run.read(window, at, FREE_BYTES)?, 0);
             at += FREE_BYTES;
         }
         for _ in 0..count {
-            let page = PageId(u64_at(&run.read(self.reader, at, FREE_BYTES)?, 0));
+            let page = PageId(u64_at(&run.read(window, at, FREE_BYTES)?, 0));
             if !(META_PAGES..self.reader.meta.pages).contains(&page.0) {
                 return Err(self
                     .reader

@@ -8,6 +8,7 @@ mod run;
 #[cfg(test)]
 mod tests;
 mod walk;
+mod window;
 
 use std::fs::File;
 use std::path::{Path, PathBuf};
@@ -22,7 +23,7 @@ use walk::{Root, Step, Walk};
 use crate::format::{Meta, PageId};
 
 /// A read-only bbolt file, such as a backup or a stopped member's database. The file must not change while it is open.
-/// Pages are read on demand, without mmap. Memory use is one page per tree level plus one pair, which cannot exceed the
+/// Pages are read on demand, without mmap. Memory use is 256 KiB, one page per tree level, and one pair, which cannot exceed the
 /// file size. Calls block on I/O.
 #[derive(Debug)]
 pub struct Reader {
@@ -99,7 +100,19 @@ impl Reader {
     /// # Errors
     /// The first inconsistency found.
     pub fn check(&self) -> Result<PageCensus, ReadError> {
-        check::check(self)
+        self.check_and_visit(|_, _| {})
+    }
+
+    /// As [`Self::check`], and visits the name of each bucket followed by its pairs. A bucket is visited with an empty value,
+    /// and what a nested bucket holds is not visited.
+    ///
+    /// # Errors
+    /// As [`Self::check`].
+    pub fn check_and_visit(
+        &self,
+        mut visit: impl FnMut(&[u8], &[u8]),
+    ) -> Result<PageCensus, ReadError> {
+        check::check(self, &mut visit)
     }
 
     fn buckets(&self) -> Walk<'_> {

@@ -1,9 +1,8 @@
 //! A page with its overflow pages, or the page embedded in an inline bucket's value.
 
-use std::os::unix::fs::FileExt;
-
 use super::Reader;
 use super::error::ReadError;
+use super::window::Window;
 use crate::format::{
     BranchElement, ELEMENT_BYTES, HEADER_BYTES, Kind, LeafElement, META_PAGES, PageHeader, PageId,
 };
@@ -24,14 +23,15 @@ pub(super) struct PageSpan {
 
 impl PageSpan {
     /// Reads the first page, and checks that its header has the expected ID and that the run lies within the file.
-    pub fn open(reader: &Reader, id: PageId) -> Result<Self, ReadError> {
+    pub fn open(window: &mut Window<'_>, id: PageId) -> Result<Self, ReadError> {
+        let reader = window.reader;
         if !(META_PAGES..reader.meta.pages).contains(&id.0) {
             let reason = format!("page is outside the file's {} pages", reader.meta.pages);
             return Err(reader.damaged(id, reason));
         }
         let page_bytes = u64::from(reader.meta.page_bytes);
         let start = id.0 * page_bytes;
-        let head = reader.bytes_at(start, reader.meta.page_bytes as usize)?;
+        let head = window.read(start, reader.meta.page_bytes as usize)?;
         let header = header(&head).map_err(|error| reader.damaged(id, error.to_string()))?;
         if header.id != id {
             return Err(reader.damaged(id, format!("header has page ID {}", header.id)));
@@ -52,7 +52,8 @@ impl PageSpan {
     }
 
     /// Reads `bytes` bytes at offset `at`. Fails if the range extends past the run.
-    pub fn read(&self, reader: &Reader, at: u64, bytes: u64) -> Result<Vec<u8>, ReadError> {
+    pub fn read(&self, window: &mut Window<'_>, at: u64, bytes: u64) -> Result<Vec<u8>, ReadError> {
+        let reader = window.reader;
         if at.checked_add(bytes).is_none_or(|end| end > self.bytes) {
             return Err(reader.damaged(self.id, "an element extends past the end of the page"));
         }
@@ -61,16 +62,24 @@ impl PageSpan {
         let inside = usize::try_from(at).ok().and_then(|at| self.head.get(at..)?.get(..bytes));
         match inside {
             Some(inside) => Ok(inside.to_vec()),
-            None => reader.bytes_at(self.start + at, bytes),
+            None => window.read(self.start + at, bytes),
         }
     }
 
-    pub fn leaf_element(&self, reader: &Reader, index: u16) -> Result<LeafElement, ReadError> {
-        self.element(reader, index).map(|bytes| LeafElement::from_bytes(&bytes))
+    pub fn leaf_element(
+        &self,
+        window: &mut Window<'_>,
+        index: u16,
+    ) -> Result<LeafElement, ReadError> {
+        self.element(window, index).map(|bytes| LeafElement::from_bytes(&bytes))
     }
 
-    pub fn branch_element(&self, reader: &Reader, index: u16) -> Result<BranchElement, ReadError> {
-        self.element(reader, index).map(|bytes| BranchElement::from_bytes(&bytes))
+    pub fn branch_element(
+        &self,
+        window: &mut Window<'_>,
+        index: u16,
+    ) -> Result<BranchElement, ReadError> {
+        self.element(window, index).map(|bytes| BranchElement::from_bytes(&bytes))
     }
 
     /// Offset of element `index` in the run. With `count` as the index, this is where element data may begin.
@@ -78,12 +87,16 @@ impl PageSpan {
         HEADER_BYTES as u64 + u64::from(index) * ELEMENT_BYTES as u64
     }
 
-    fn element(&self, reader: &Reader, index: u16) -> Result<[u8; ELEMENT_BYTES], ReadError> {
+    fn element(
+        &self,
+        window: &mut Window<'_>,
+        index: u16,
+    ) -> Result<[u8; ELEMENT_BYTES], ReadError> {
         let at = Self::element_at(index);
         if let Some(bytes) = self.head.get(at as usize..).and_then(|rest| rest.first_chunk()) {
             return Ok(*bytes);
         }
-        let bytes = self.read(reader, at, ELEMENT_BYTES as u64)?;
+        let bytes = self.read(window, at, ELEMENT_BYTES as u64)?;
         Ok(bytes.try_into().expect("the slice has the requested length"))
     }
 }
@@ -100,15 +113,4 @@ enum HeaderError {
 fn header(page: &[u8]) -> Result<PageHeader, HeaderError> {
     let bytes: &[u8; HEADER_BYTES] = page.first_chunk().ok_or(HeaderError::Truncated)?;
     PageHeader::from_bytes(bytes).map_err(|flags| HeaderError::UnknownType { flags })
-}
-
-impl Reader {
-    pub(super) fn bytes_at(&self, at: u64, bytes: usize) -> Result<Vec<u8>, ReadError> {
-        let mut read = vec![0; bytes];
-        self.file
-            .read_exact_at(&mut read, at)
-            .map_err(|error| ReadError::io("reading", &self.path, error))?;
-        self.cipher.iter().for_each(|cipher| cipher.apply(at, &mut read));
-        Ok(read)
-    }
 }

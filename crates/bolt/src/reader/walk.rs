@@ -5,6 +5,7 @@
 use super::Reader;
 use super::error::ReadError;
 use super::run::PageSpan;
+use super::window::Window;
 use crate::format::{
     BUCKET_BYTES, BucketHeader, DEPTH_MAX, ELEMENT_IS_BUCKET, KEY_BYTES_MAX, Kind, PageId,
     VALUE_BYTES_MAX,
@@ -52,6 +53,7 @@ impl Root {
 /// The state of a tree walk, which keeps one page per level.
 pub(super) struct Walk<'a> {
     reader: &'a Reader,
+    window: Window<'a>,
     /// What to open next: the root, or a child.
     pending: Option<Root>,
     levels: Vec<Level>,
@@ -73,6 +75,7 @@ impl<'a> Walk<'a> {
     pub fn new(reader: &'a Reader, root: Root) -> Self {
         Self {
             reader,
+            window: Window::new(reader),
             pending: Some(root),
             levels: Vec::new(),
             floor: Vec::new(),
@@ -99,7 +102,7 @@ impl<'a> Walk<'a> {
 
     fn enter(&mut self, root: Root) -> Result<Step, ReadError> {
         let run = match root {
-            Root::Page(id) => PageSpan::open(self.reader, id)?,
+            Root::Page(id) => PageSpan::open(&mut self.window, id)?,
             Root::Inline(id, page) => PageSpan::inline(self.reader, id, page)?,
         };
         let may_be_empty = self.levels.is_empty() && run.kind == Kind::Leaf;
@@ -122,26 +125,28 @@ impl<'a> Walk<'a> {
     }
 
     fn descend(&mut self) -> Result<(), ReadError> {
-        let (reader, level) =
-            (self.reader, self.levels.last_mut().expect("the caller checked that a level exists"));
-        let element = level.run.branch_element(reader, level.next)?;
-        let (key, _) = level.data(reader, element.position, element.key_bytes, 0)?;
+        let level = self.levels.last_mut().expect("the caller checked that a level exists");
+        let element = level.run.branch_element(&mut self.window, level.next)?;
+        let (key, _) = level.data(&mut self.window, element.position, element.key_bytes, 0)?;
         self.accept(&key, true)?;
         self.pending = Some(Root::Page(element.child));
         Ok(())
     }
 
     fn entry(&mut self) -> Result<Step, ReadError> {
-        let (reader, level) =
-            (self.reader, self.levels.last_mut().expect("the caller checked that a level exists"));
+        let level = self.levels.last_mut().expect("the caller checked that a level exists");
         let page = level.run.id;
-        let element = level.run.leaf_element(reader, level.next)?;
+        let element = level.run.leaf_element(&mut self.window, level.next)?;
         if element.flags & !ELEMENT_IS_BUCKET != 0 {
             let reason = format!("an element has unknown flags {:#x}", element.flags);
-            return Err(reader.damaged(page, reason));
+            return Err(self.reader.damaged(page, reason));
         }
-        let (key, value) =
-            level.data(reader, element.position, element.key_bytes, element.value_bytes)?;
+        let (key, value) = level.data(
+            &mut self.window,
+            element.position,
+            element.key_bytes,
+            element.value_bytes,
+        )?;
         self.accept(&key, false)?;
         let is_bucket = element.flags == ELEMENT_IS_BUCKET;
         Ok(Step::Entry { page, entry: Entry { key, value, is_bucket } })
@@ -165,11 +170,12 @@ impl Level {
     /// The key and the value of the next element.
     fn data(
         &mut self,
-        reader: &Reader,
+        window: &mut Window<'_>,
         position: u32,
         key_bytes: u32,
         value_bytes: u32,
     ) -> Result<(Vec<u8>, Vec<u8>), ReadError> {
+        let reader = window.reader;
         if key_bytes as usize > KEY_BYTES_MAX || value_bytes as usize > VALUE_BYTES_MAX {
             return Err(reader.damaged(self.run.id, "an element exceeds the maximum size"));
         }
@@ -178,8 +184,8 @@ impl Level {
             return Err(reader.damaged(self.run.id, "elements overlap"));
         }
         let value_at = at + u64::from(key_bytes);
-        let key = self.run.read(reader, at, u64::from(key_bytes))?;
-        let value = self.run.read(reader, value_at, u64::from(value_bytes))?;
+        let key = self.run.read(window, at, u64::from(key_bytes))?;
+        let value = self.run.read(window, value_at, u64::from(value_bytes))?;
         self.end = value_at + u64::from(value_bytes);
         self.next += 1;
         Ok((key, value))
