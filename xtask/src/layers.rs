@@ -106,7 +106,7 @@ const STORAGE: &Layers = &[
 const STORAGE_HISTORY: &Layers = &[
     (&["error", "options", "catalogue", "block", "rows", "selection"], PeerImports::Forbidden),
     (&["footer", "index"], PeerImports::Forbidden),
-    (&["file"], PeerImports::Forbidden),
+    (&["encoded", "file"], PeerImports::Forbidden),
     (&["listed", "file_writer", "directory"], PeerImports::Forbidden),
     (&["reader", "rewrite"], PeerImports::Forbidden),
     (&["writer"], PeerImports::Forbidden),
@@ -115,7 +115,7 @@ const STORAGE_HISTORY: &Layers = &[
 const STORAGE_BACKEND: &Layers = &[
     (&["error", "sqlite"], PeerImports::Forbidden),
     (&["schema"], PeerImports::Forbidden),
-    (&["files"], PeerImports::Forbidden),
+    (&["files", "encoder"], PeerImports::Forbidden),
     (&["incoming"], PeerImports::Forbidden),
     (&["read", "conversion"], PeerImports::Forbidden),
     (&["state"], PeerImports::Forbidden),

@@ -8,6 +8,9 @@ use zstd::zstd_safe::get_frame_content_size;
 /// The longest block that is compressed, and so the most that a damaged frame can make a reader allocate.
 const PLAIN_BYTES_MAX: usize = 16 << 20;
 
+/// The highest zstd level without Huffman coding, whose tables take longer to build than a block of a few KiB takes to compress.
+const LEVEL: i32 = -1;
+
 /// The first bytes of every frame.
 const MAGIC: [u8; 4] = [0x28, 0xb5, 0x2f, 0xfd];
 
@@ -25,15 +28,15 @@ thread_local! {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct DamagedFrame;
 
-/// The frame for `plain` at a zstd level, if that saves an eighth.
-pub(crate) fn compress(plain: &[u8], level: i32) -> Option<Vec<u8>> {
+/// The frame for `plain`, if that saves an eighth.
+pub(crate) fn compress(plain: &[u8]) -> Option<Vec<u8>> {
     if plain.len() > PLAIN_BYTES_MAX {
         return None;
     }
     // zstd fails if the frame does not fit.
     let mut frame = Vec::with_capacity(plain.len() - plain.len().div_ceil(8));
     let outcome = COMPRESSOR.with_borrow_mut(|compressor| {
-        compressor.set_compression_level(level)?;
+        compressor.set_compression_level(LEVEL)?;
         compressor.compress_to_buffer(plain, &mut frame)
     });
     outcome.ok().map(|_| frame)
@@ -100,8 +103,8 @@ pub(crate) mod tests {
     #[test]
     fn block_is_compressed_only_if_that_saves_an_eighth() {
         let padded = |zeros| [noise(1, 8_000 - zeros), vec![0; zeros]].concat();
-        assert_eq!(compress(&padded(900), 1), None);
-        let frame = compress(&padded(2_000), 1).unwrap();
+        assert_eq!(compress(&padded(900)), None);
+        let frame = compress(&padded(2_000)).unwrap();
         assert!(is_frame(&frame) && frame.len() <= 7_000, "{} bytes", frame.len());
         assert_eq!(decompress(&frame), Ok(padded(2_000)));
     }
@@ -115,12 +118,12 @@ pub(crate) mod tests {
     #[test]
     fn no_frame_yields_more_than_the_longest_block() {
         let longest = vec![7; PLAIN_BYTES_MAX];
-        assert!(decompress(&compress(&longest, 1).unwrap()) == Ok(longest));
+        assert!(decompress(&compress(&longest).unwrap()) == Ok(longest));
         let longer = vec![7; PLAIN_BYTES_MAX + 1];
-        assert_eq!(compress(&longer, 1), None);
+        assert_eq!(compress(&longer), None);
         let announced = zstd::bulk::compress(&longer, 1).unwrap();
         let unannounced = zstd::stream::encode_all(&longer[..], 1).unwrap();
-        let appended = [compress(&[7; 100], 1).unwrap(), announced.clone()].concat();
+        let appended = [compress(&[7; 100]).unwrap(), announced.clone()].concat();
         for frame in [announced, unannounced, appended] {
             assert_eq!(decompress(&frame).err(), Some(DamagedFrame));
         }
@@ -128,7 +131,7 @@ pub(crate) mod tests {
 
     #[test]
     fn flipped_or_truncated_frame_is_decoded_within_the_bound_or_refused() {
-        let frame = compress(&text(1, 1_000), 1).unwrap();
+        let frame = compress(&text(1, 1_000)).unwrap();
         for bit in 0..frame.len() * 8 {
             let mut damaged = frame.clone();
             damaged[bit / 8] ^= 1 << (bit % 8);

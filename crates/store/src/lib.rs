@@ -31,7 +31,7 @@ pub use model::change::{Change, MemberAttributes, Previous, Row, RowKind};
 pub use model::check::{check_delete_range, check_put, check_range, check_txn};
 pub use model::command::{COMMAND_VERSION, Command, CommandError, CommandId, CommandKind, Op};
 pub use model::cost::{LEASE_COST_BYTES, put_cost, txn_cost};
-pub use model::history::{History, HistoryError, ReadError};
+pub use model::history::{EncodedRowVisitor, History, HistoryError, ReadError};
 pub use model::ids::{LeaseId, MemberId, Revision};
 pub use model::key_range::KeyRange;
 pub use model::lease_checkpoint::{CheckpointChange, LeaseCheckpoint, LeaseClock};

@@ -3,7 +3,6 @@
 //! [`backup::fuzzing`] defines the pieces.
 
 use std::collections::BTreeMap;
-use std::ops::ControlFlow;
 use std::sync::{Arc, LazyLock};
 
 use backup::BackupFile;
@@ -62,16 +61,16 @@ impl History for MemoryHistory {
         row.map(|(_, record)| record).ok_or(HistoryError::Missing(revision))
     }
 
-    fn scan(
+    fn scan_encoded(
         &self,
-        from: i64,
+        first: Revision,
         to: i64,
-        visit: &mut dyn FnMut(Revision, RowKind, Record) -> ControlFlow<()>,
+        visit: &mut store::EncodedRowVisitor<'_>,
     ) -> Result<(), HistoryError> {
         let rows = self.0.lock().clone().into_iter();
         let _ = rows
-            .filter(|(revision, _)| (from..=to).contains(&revision.main))
-            .try_for_each(|(revision, (kind, record))| visit(revision, kind, record));
+            .filter(|(revision, _)| *revision >= first && revision.main <= to)
+            .try_for_each(|(revision, (kind, record))| visit(revision, kind, record.as_bytes()));
         Ok(())
     }
 }

@@ -1,5 +1,5 @@
-//! Range: answered from memory where the request arrived, or piece by piece when it is long or needs
-//! the database.
+//! Range: answered from memory where the request arrived, or piece by piece when it is long or must
+//! wait for the disk.
 
 use api::etcdserverpb::RangeRequest;
 use bytes::Bytes;
@@ -43,8 +43,13 @@ pub async fn range(member: &Member, access: &Access, raw: Bytes) -> Result<Reply
     Ok(reply)
 }
 
+/// The limits of a read that stays on the thread of its request.
+pub(super) fn quick_limits() -> QuickReadLimits {
+    QuickReadLimits { rows_max: QUICK_ROWS_MAX, bytes_max: backlog::whole_bytes() }
+}
+
 async fn read(member: &Member, caller: CallerId, request: &RangeRequest) -> Result<Reply, Failure> {
-    let quick = QuickReadLimits { rows_max: QUICK_ROWS_MAX, bytes_max: backlog::whole_bytes() };
+    let quick = quick_limits();
     // A single key-value pair may exceed `quick`. Without memory for it, the long way waits and reads it again.
     if let Some(encoded) =
         member.store.range_quick(request, &member.header(), quick).map_err(fault::read)?

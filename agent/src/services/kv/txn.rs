@@ -3,11 +3,12 @@
 use api::etcdserverpb::TxnRequest;
 use api::etcdserverpb::request_op::Request;
 use bytes::Bytes;
-use store::{Command, CommandKind, Op};
+use store::{Command, CommandKind, Op, QuickReadLimits};
 
-use super::response;
+use super::{range, response};
 use crate::member::Member;
 use crate::member::admit::admission;
+use crate::member::admit::fairness::Fairness;
 use crate::member::identify::auth::Access;
 use crate::member::model::caller::{CallerId, Size};
 use crate::member::model::fault;
@@ -80,8 +81,7 @@ async fn read(
 }
 
 /// Small if a read-only transaction names only single keys.
-fn read_size(op: &Op) -> Size {
-    let Op::Txn(request) = op else { unreachable!("checked by the caller") };
+fn read_size(request: &TxnRequest) -> Size {
     let compares_range = request.compare.iter().any(|compare| !compare.range_end.is_empty());
     let lists = request.success.iter().chain(&request.failure).any(|op| {
         matches!(&op.request, Some(Request::RequestRange(range)) if !range.range_end.is_empty())
@@ -94,7 +94,17 @@ async fn look(
     caller: CallerId,
     command: Command,
 ) -> Result<store::Reply, Failure> {
-    let turn = member.fairness.read_turn(caller, read_size(command.op())).await;
+    let Op::Txn(request) = command.op() else { unreachable!("checked by the caller") };
+    // A longer response must wait for its caller's turn.
+    let limits = range::quick_limits();
+    let bytes_max = limits.bytes_max.min(Fairness::long_bytes());
+    let quick =
+        member.store.txn_quick(request, &member.header(), QuickReadLimits { bytes_max, ..limits });
+    if let Some(reply) = quick.map_err(fault::read)? {
+        member.metrics.store.read_only_txn(request, &reply);
+        return Ok(reply);
+    }
+    let turn = member.fairness.read_turn(caller, read_size(request)).await;
     let (store, header) = (member.store.clone(), member.header());
     let metrics = member.metrics.store.clone();
     let response = host::task::spawn_blocking(move || {

@@ -1,8 +1,7 @@
-//! Builds a Quorate database from the rows of a backup. One thread reads and converts; the calling thread writes.
+//! Builds a Quorate database from the rows of a backup. One thread reads, all cores compress, and the calling thread writes.
 
 use std::path::Path;
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
-use std::thread;
 
 use bytes::Bytes;
 use storage::{BackendError, BulkRow, DatabaseBuilder, DatabaseMetadata, LogPosition};
@@ -11,9 +10,10 @@ use store::{LeaseId, MemberAttributes};
 use crate::format::read::{ReadError, Row};
 use crate::format::source::Source;
 use crate::restore::error::RestoreError;
+use crate::support::parallel::both;
 
 /// A batch is passed to the writer when it reaches this many rows or `BATCH_BYTES` of records.
-const BATCH_ROWS: usize = 1024;
+const BATCH_ROWS: usize = 8192;
 const BATCH_BYTES: usize = 1 << 20;
 /// Batches that wait to be written.
 const BATCHES_MAX: usize = 4;
@@ -87,14 +87,11 @@ fn write_rows(
     database: &mut DatabaseBuilder,
 ) -> Result<FillSummary, RestoreError> {
     let (sender, batches) = sync_channel(BATCHES_MAX);
-    thread::scope(|scope| {
-        let reading = scope.spawn(move || read_rows(source, &sender));
-        let written = write_batches(batches, database);
-        // The reader cannot block forever: its send fails once the receiver is dropped.
-        let read = reading.join().expect("the reader thread does not panic");
-        read?;
-        Ok(written?)
-    })
+    // The reader cannot block forever: its send fails once the receiver is dropped.
+    let (read, written) =
+        both(move || read_rows(source, &sender), || write_batches(batches, database));
+    read?;
+    Ok(written?)
 }
 
 /// Consecutive rows and their last main revision.
@@ -134,10 +131,10 @@ fn write_batches(
 ) -> Result<FillSummary, BackendError> {
     let mut filled = FillSummary { rows: 0, bytes: 0, revision: FIRST_REVISION };
     for batch in batches {
-        database.rows(&batch.rows)?;
         filled.rows += batch.rows.len() as u64;
         filled.bytes += batch.rows.iter().map(|row| row.record.len() as u64).sum::<u64>();
         filled.revision = filled.revision.max(batch.revision);
+        database.rows(batch.rows)?;
     }
     Ok(filled)
 }

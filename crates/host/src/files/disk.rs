@@ -1,13 +1,14 @@
 //! The real file system.
 
 use std::fs;
-use std::io;
+use std::io::{self, IoSliceMut};
 use std::os::unix::fs::{FileExt, OpenOptionsExt, PermissionsExt};
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use rustix::fs::OFlags;
+use rustix::io::ReadWriteFlags;
 
 use super::{File, Fs};
 
@@ -113,6 +114,8 @@ impl DiskFile {
     }
 
     fn buffered(file: fs::File) -> Self {
+        // Updating the access time can make a cached read wait for the journal. Only the file's owner may turn that off.
+        let _ = rustix::fs::fcntl_setfl(&file, OFlags::NOATIME);
         Self { file, durable_works: AtomicBool::new(false), durable: None }
     }
 }
@@ -129,6 +132,11 @@ impl File for DiskFile {
             }
         }
         Ok(filled)
+    }
+
+    fn read_cached_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
+        let buffers = &mut [IoSliceMut::new(buffer)];
+        Ok(rustix::io::preadv2(&self.file, buffers, offset, ReadWriteFlags::NOWAIT)?)
     }
 
     fn write_at(&self, bytes: &[u8], offset: u64) -> io::Result<()> {

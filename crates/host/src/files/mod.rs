@@ -82,6 +82,10 @@ pub fn is_full(error: &io::Error) -> bool {
 pub trait File: Send + Sync {
     /// Reads up to `buffer.len()` bytes; fewer only at the end of the file.
     fn read_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<usize>;
+    /// As [`Self::read_at`], but only from the page cache. Fails or reads fewer bytes instead of waiting for the disk.
+    fn read_cached_at(&self, _buffer: &mut [u8], _offset: u64) -> io::Result<usize> {
+        Err(io::ErrorKind::WouldBlock.into())
+    }
     /// Writes all bytes.
     fn write_at(&self, bytes: &[u8], offset: u64) -> io::Result<()>;
     /// Overwrites whole blocks and makes them durable in one step. Earlier unsynced writes are not covered. Returns

@@ -6,8 +6,9 @@ use std::path::Path;
 use api::etcdserverpb::AlarmMember;
 use bytes::Bytes;
 use prost::Message;
-use store::{LeaseId, MemberAttributes, Revision, Role, RowKind, User};
+use store::{LeaseId, MemberAttributes, Role, User};
 
+use super::encoder::BulkRow;
 use super::error::BackendError;
 use super::incoming::IncomingDatabase;
 use super::schema::{self, auth, v2};
@@ -21,17 +22,6 @@ const NUMBER: u64 = 1;
 /// A database under construction. It becomes active when [`Self::finish`] returns, and is removed if dropped
 /// earlier.
 pub struct DatabaseBuilder(IncomingDatabase);
-
-/// A version of a key.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct BulkRow {
-    /// The revision of this version.
-    pub revision: Revision,
-    /// Whether the row is a write or a deletion.
-    pub kind: RowKind,
-    /// The encoded `mvccpb.KeyValue`.
-    pub record: Vec<u8>,
-}
 
 /// The metadata stored with a database's rows.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -63,12 +53,12 @@ impl DatabaseBuilder {
         stored_payload_bytes(record)
     }
 
-    /// Adds versions of keys in order of revision, at most a few MiB at a time.
+    /// Adds versions of keys in order of revision, about a MiB at a time. They are compressed on all cores.
     ///
     /// # Errors
-    /// On an I/O error, or if a row is out of order or has no valid record.
-    pub fn rows(&mut self, versions: &[BulkRow]) -> Result<(), BackendError> {
-        self.0.append(versions.iter().map(|row| (row.revision, row.kind, &row.record[..])))
+    /// On an I/O error, or if a row is out of order or has no valid record. A later call may report the error.
+    pub fn rows(&mut self, versions: Vec<BulkRow>) -> Result<(), BackendError> {
+        self.0.append_in_parallel(versions)
     }
 
     /// Adds a lease and its time to live in seconds.
@@ -159,7 +149,7 @@ impl DatabaseBuilder {
 
 #[cfg(test)]
 mod tests {
-    use store::{History, Options, Record, RecordView};
+    use store::{History, Options, Record, RecordView, Revision, RowKind};
 
     use super::*;
     use crate::{Backend, BackendOptions};
@@ -187,7 +177,7 @@ mod tests {
             BulkRow { revision: Revision::new(main, 0), kind: RowKind::Put, record }
         });
         let rows: Vec<BulkRow> = rows.collect();
-        database.rows(&rows).expect("written");
+        rows.chunks(5).try_for_each(|batch| database.rows(batch.to_vec())).expect("written");
         database.lease(LeaseId(7), 60).expect("written");
         database.auth(false, 5).expect("written");
         database.finish(&standing()).expect("the database is installed");
@@ -203,6 +193,20 @@ mod tests {
         }
         assert_eq!(store.leases(), [(LeaseId(7), 60)]);
         assert_eq!(store.auth().revision(), 5);
+    }
+
+    #[test]
+    fn batches_out_of_order_leave_no_database() {
+        let place = tempfile::tempdir().expect("a directory");
+        let mut database = DatabaseBuilder::create(place.path()).expect("made");
+        for main in [5, 4] {
+            let record = Record::tombstone(b"key", main).as_bytes().to_vec();
+            let row = BulkRow { revision: Revision::new(main, 0), kind: RowKind::Delete, record };
+            database.rows(vec![row]).expect("the error comes later");
+        }
+        let error = database.finish(&standing()).expect_err("refused").to_string();
+        assert!(error.contains("does not follow the previous row"), "{error}");
+        assert_eq!(fs::read_dir(place.path()).expect("readable").count(), 0);
     }
 
     #[test]

@@ -14,6 +14,7 @@ use host::Instant;
 use rusqlite::{Connection, Row};
 use store::{RecordView, Revision, RowKind};
 
+use super::encoder::BulkRow;
 use super::error::{BackendError, damaged};
 use super::files;
 use super::incoming::IncomingDatabase;
@@ -128,11 +129,9 @@ impl OldDatabase<'_> {
                 let (revision, kind, record) = version_after(last, row).map_err(at)?;
                 digest.add_version(revision);
                 (last, bytes) = (revision, bytes + record.len());
-                step.push((revision, kind, record));
+                step.push(BulkRow { revision, kind, record });
             }
-            new.append(
-                step.iter().map(|(revision, kind, record)| (*revision, *kind, &record[..])),
-            )?;
+            new.append_in_parallel(step)?;
             if bytes < STEP_BYTES {
                 return Ok(());
             }

@@ -3,6 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use super::encoder::{BulkRow, ParallelEncoder};
 use super::error::BackendError;
 use super::files;
 use super::schema::tables::Tables;
@@ -16,6 +17,7 @@ const SYNC_BYTES: usize = 8 << 20;
 pub(crate) struct IncomingDatabase {
     tables: Tables,
     history: HistoryFiles,
+    encoder: ParallelEncoder,
     /// Declared last, so that the files are closed before they are removed.
     files: IncomingFiles,
 }
@@ -34,10 +36,11 @@ impl IncomingDatabase {
         let files = IncomingFiles { directory: directory.to_owned(), database, history };
         let options =
             HistoryOptions { sync_bytes: SYNC_BYTES, ..HistoryOptions::new(&files.history) };
+        let encoder = ParallelEncoder::new(options.block_bytes);
         let history = HistoryFiles::open(options, &Catalogue::default())?;
         let tables = schema::create(&files.database)
             .map_err(|error| BackendError::sqlite("making", &files.database, &error))?;
-        Ok(Self { tables, history, files })
+        Ok(Self { tables, history, encoder, files })
     }
 
     /// Appends versions of keys in order of revision, at most a few MiB at a time.
@@ -45,7 +48,25 @@ impl IncomingDatabase {
         &mut self,
         rows: impl IntoIterator<Item = HistoryRow<'a>>,
     ) -> Result<(), BackendError> {
+        self.write_encoded(ParallelEncoder::is_working)?;
         self.history.append(rows).map_err(classified)
+    }
+
+    /// As [`Self::append`], but compresses on other cores, with a few more MiB of memory. A later call may report the error.
+    pub fn append_in_parallel(&mut self, rows: Vec<BulkRow>) -> Result<(), BackendError> {
+        let started = self.encoder.start(rows);
+        started.map_err(|error| {
+            BackendError::io("starting a thread for", &self.files.history, error)
+        })?;
+        self.write_encoded(ParallelEncoder::is_full)
+    }
+
+    fn write_encoded(&mut self, goes_on: fn(&ParallelEncoder) -> bool) -> Result<(), BackendError> {
+        while goes_on(&self.encoder) {
+            let rows = self.encoder.take_oldest()?;
+            self.history.append_encoded(rows).map_err(classified)?;
+        }
+        Ok(())
     }
 
     /// Writes to the tables.
@@ -59,6 +80,7 @@ impl IncomingDatabase {
 
     /// Commits, closes and syncs the database.
     pub fn finish(mut self) -> Result<IncomingFiles, BackendError> {
+        self.write_encoded(ParallelEncoder::is_working)?;
         let listed = self.history.sync().map_err(classified)?;
         self.write(|tables| {
             catalogue::write(tables, &Catalogue::default(), &listed)?;

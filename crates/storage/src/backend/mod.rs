@@ -6,7 +6,7 @@
 //! |---|---|
 //! | `error`, `sqlite` | errors, and the wrapper of SQLite's reads |
 //! | `schema` | the tables, their checksums and digests, and how a connection is opened |
-//! | `files` | the database files, and which one is active |
+//! | `files`, `encoder` | the database files, and which one is active; compressing rows on all cores |
 //! | `incoming` | a new database under temporary names |
 //! | `read`, `conversion` | consistent views, and the scan that loads the store; the only reader of older formats |
 //! | `state` | what the callers share with the writer thread: the queue and the health |
@@ -16,6 +16,7 @@
 
 mod builder;
 mod conversion;
+mod encoder;
 mod error;
 pub(crate) mod files;
 mod handle;
@@ -29,7 +30,8 @@ pub(crate) mod tests;
 pub(crate) mod transaction;
 mod writer;
 
-pub use builder::{BulkRow, DatabaseBuilder, DatabaseMetadata};
+pub use builder::{DatabaseBuilder, DatabaseMetadata};
+pub use encoder::BulkRow;
 pub use error::BackendError;
 pub use handle::Backend;
 pub use handle::stored::StoredState;

@@ -1,6 +1,7 @@
 //! Tests of the database.
 
 mod cleaning;
+mod reading;
 
 use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};

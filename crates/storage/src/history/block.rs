@@ -14,18 +14,25 @@ const _: () = assert!(LENGTH_AT + 4 == ENCODING_AT && ENCODING_AT + 1 == HEADER_
 const PLAIN: u8 = 0;
 const ZSTD: u8 = 1;
 
-/// The zstd level. No client waits for these writes, and the rows stay on disk.
-const LEVEL: i32 = 1;
 /// A shorter payload does not shrink enough to be worth an attempt.
 const COMPRESSED_BYTES_MIN: usize = 512;
 
+/// Whether a row of this length is a reason to compress its block. A read of one among many short rows would decompress them all.
+pub(super) fn may_compress(row_bytes: usize) -> bool {
+    row_bytes >= COMPRESSED_BYTES_MIN
+}
+
 /// Appends a block to `buffer`, with the payload that `write_payload` appends. It has no checksum until [`add_checksums`].
-pub(super) fn encode(buffer: &mut Vec<u8>, write_payload: impl FnOnce(&mut Vec<u8>)) {
+pub(super) fn encode(
+    buffer: &mut Vec<u8>,
+    may_compress: bool,
+    write_payload: impl FnOnce(&mut Vec<u8>),
+) {
     let (begin, payload_at) = (buffer.len(), buffer.len() + HEADER_BYTES);
     buffer.resize(payload_at, 0);
     write_payload(buffer);
     let mut encoding = PLAIN;
-    if let Some(frame) = compressed(&buffer[payload_at..]) {
+    if may_compress && let Some(frame) = compressed(&buffer[payload_at..]) {
         buffer.truncate(payload_at);
         buffer.extend_from_slice(&frame);
         encoding = ZSTD;
@@ -44,7 +51,7 @@ fn compressed(payload: &[u8]) -> Option<Vec<u8>> {
     if payload.len() < COMPRESSED_BYTES_MIN || compression::looks_random(payload) {
         return None;
     }
-    compression::compress(payload, LEVEL)
+    compression::compress(payload)
 }
 
 /// Completes encoded blocks that will be written at `offset` of the file `number`.
@@ -97,7 +104,7 @@ mod tests {
     fn block_is_intact_only_at_its_own_offset_of_its_own_file() {
         for (payload, is_compressed) in [(noise(1, 2_000), false), (text(1, 2_000), true)] {
             let mut block = Vec::new();
-            encode(&mut block, |buffer| buffer.extend_from_slice(&payload));
+            encode(&mut block, true, |buffer| buffer.extend_from_slice(&payload));
             add_checksums(&mut block, 7, 100);
             assert_eq!(block.len() < payload.len(), is_compressed);
             assert_eq!(decode(block.clone(), 7, 100), Ok(Bytes::from(payload)));

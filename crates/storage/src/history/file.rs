@@ -27,6 +27,14 @@ pub(super) struct RowFile {
     recent: Mutex<Option<(usize, RowBlock)>>,
 }
 
+/// Whether a read may wait for the disk.
+#[derive(Clone, Copy)]
+pub(super) enum ReadMode {
+    Waiting,
+    /// A block that is not wholly in the page cache gives an error, which says nothing about the file.
+    CachedOnly,
+}
+
 /// A block that matches its checksum.
 pub(super) struct CheckedBlock {
     pub offset: u64,
@@ -72,21 +80,22 @@ impl RowFile {
 
     fn first_block(&self, range: &Range<u64>) -> Result<CheckedBlock> {
         let mut header = [0; block::HEADER_BYTES];
-        self.read(&mut header, range.start)?;
+        self.read(&mut header, range.start, ReadMode::Waiting)?;
         let stored_bytes = block::stored_bytes(&header);
         if stored_bytes > range.end - range.start {
             return Err(self.corrupt(range.start, "a block is longer than the catalogue allows"));
         }
-        self.read_block(range.start, stored_bytes)
+        self.read_block(range.start, stored_bytes, ReadMode::Waiting)
     }
 
     /// The rows of a block of the index.
-    pub fn read_rows(&self, block: usize) -> Result<RowBlock> {
+    pub fn read_rows(&self, block: usize, mode: ReadMode) -> Result<RowBlock> {
         if let Some((_, rows)) = self.recent.lock().as_ref().filter(|(it, _)| *it == block) {
             return Ok(rows.clone());
         }
         let place = self.index.read().block(block);
-        let rows = self.parse_rows(&self.read_block(place.offset, place.stored_bytes.into())?)?;
+        let rows =
+            self.parse_rows(&self.read_block(place.offset, place.stored_bytes.into(), mode)?)?;
         if self.index.read().headers(block) != &rows.headers[..] {
             return Err(self.corrupt(place.offset, "a block has other rows than expected"));
         }
@@ -96,16 +105,20 @@ impl RowFile {
         Ok(rows)
     }
 
-    fn read_block(&self, offset: u64, stored_bytes: u64) -> Result<CheckedBlock> {
+    fn read_block(&self, offset: u64, stored_bytes: u64, mode: ReadMode) -> Result<CheckedBlock> {
         let mut stored = vec![0; stored_bytes as usize];
-        self.read(&mut stored, offset)?;
+        self.read(&mut stored, offset, mode)?;
         let payload = block::decode(stored, self.number, offset);
         let payload = payload.map_err(|reason| self.corrupt(offset, reason))?;
         Ok(CheckedBlock { offset, stored_bytes, payload })
     }
 
-    fn read(&self, buffer: &mut [u8], offset: u64) -> Result<()> {
-        match self.handle.read_at(buffer, offset) {
+    fn read(&self, buffer: &mut [u8], offset: u64, mode: ReadMode) -> Result<()> {
+        let outcome = match mode {
+            ReadMode::Waiting => self.handle.read_at(buffer, offset),
+            ReadMode::CachedOnly => self.handle.read_cached_at(buffer, offset),
+        };
+        match outcome {
             Ok(count) if count == buffer.len() => Ok(()),
             Ok(_) => Err(self.corrupt(offset, "the file ends within a block")),
             Err(error) => Err(HistoryFilesError::io("reading", &self.path, error)),

@@ -5,24 +5,23 @@ use std::sync::Arc;
 use store::Revision;
 
 use super::block;
-use super::error::{HistoryFilesError, Result};
+use super::encoded::{self, EncodedRows};
+use super::error::Result;
 use super::file::RowFile;
-use super::footer::FooterBuilder;
+use super::footer::{self, FooterBuilder, FooterEntry};
 use super::options::HistoryOptions;
-use super::rows::{self, HistoryRow, RECORD_BYTES_MAX};
+use super::rows::HistoryRow;
 
-/// Finding a row decodes the headers of its block one by one.
-const BLOCK_ROWS_MAX: usize = 128;
 /// A file with a footer of this length is full, because the footer stays in memory until the file is sealed.
 const FOOTER_BYTES_MAX: u64 = 4 << 20;
 /// The most memory that the write buffer keeps between two appends.
-const BUFFER_BYTES_KEPT: usize = 2 << 20;
+const BUFFER_BYTES_KEPT: usize = 4 << 20;
 
 pub(super) struct FileWriter {
     pub file: Arc<RowFile>,
     footer: FooterBuilder,
-    /// The last blocks in the index, until they are written. Empty between two calls.
-    buffer: Vec<u8>,
+    /// Kept between two calls only for its memory.
+    buffer: EncodedRows,
     last_append_bytes: u64,
     is_synced: bool,
     block_bytes: usize,
@@ -35,7 +34,7 @@ impl FileWriter {
         Self {
             file,
             footer: FooterBuilder::default(),
-            buffer: Vec::new(),
+            buffer: EncodedRows::default(),
             last_append_bytes: 0,
             is_synced: true,
             block_bytes: options.block_bytes,
@@ -50,8 +49,10 @@ impl FileWriter {
             let block = block?;
             let parsed = file.parse_rows(&block)?;
             let rows: Vec<_> = parsed.rows().collect();
-            let added = writer.footer.add(block.stored_bytes, &parsed.headers, &rows);
-            added.map_err(|_| file.corrupt(block.offset, "a record is not an encoded KeyValue"))?;
+            let mut entry = Vec::new();
+            footer::put_entry(block.stored_bytes, &parsed.headers, &rows, &mut entry)
+                .map_err(|_| file.corrupt(block.offset, "a record is not an encoded KeyValue"))?;
+            writer.footer.add(&entry);
         }
         Ok(writer)
     }
@@ -75,62 +76,49 @@ impl FileWriter {
         rows: impl Iterator<Item = HistoryRow<'a>>,
         after: Revision,
     ) -> Result<()> {
+        let (mut rows, mut buffer) = (rows.peekable(), std::mem::take(&mut self.buffer));
+        let outcome = self.all_or_none(|writer| {
+            while rows.peek().is_some() {
+                buffer.replace(&mut rows, writer.block_bytes, writer.sync_bytes as usize)?;
+                writer.write_rows(&mut buffer, after)?;
+            }
+            Ok(())
+        });
+        if buffer.blocks.capacity() <= BUFFER_BYTES_KEPT {
+            self.buffer = buffer;
+        }
+        outcome
+    }
+
+    /// As [`Self::append`], for rows that are already encoded.
+    pub fn append_encoded(&mut self, mut rows: EncodedRows, after: Revision) -> Result<()> {
+        self.all_or_none(|writer| writer.write_rows(&mut rows, after))
+    }
+
+    fn all_or_none(&mut self, write: impl FnOnce(&mut Self) -> Result<()>) -> Result<()> {
         let (end, footer) = (self.file.index.read().end(), self.footer.savepoint());
-        let outcome = self.write_rows(rows, after.max(end.last));
+        let outcome = write(self);
         if outcome.is_ok() {
             self.last_append_bytes = self.rows_bytes() - end.stored_bytes;
         } else {
             self.file.index.write().roll_back(end);
             self.footer.roll_back(footer);
         }
-        self.buffer.clear();
-        self.buffer.shrink_to(BUFFER_BYTES_KEPT);
         outcome
     }
 
-    fn write_rows<'a>(
-        &mut self,
-        rows: impl Iterator<Item = HistoryRow<'a>>,
-        mut last: Revision,
-    ) -> Result<()> {
-        let (mut block, mut bytes) = (Vec::new(), 0);
-        for (revision, kind, record) in rows {
-            check_row(revision, record, last)?;
-            last = revision;
-            if bytes + record.len() > self.block_bytes || block.len() == BLOCK_ROWS_MAX {
-                self.add_block(&block)?;
-                block.clear();
-                bytes = 0;
-            }
-            block.push((revision, kind, record));
-            bytes += record.len();
+    fn write_rows(&mut self, rows: &mut EncodedRows, after: Revision) -> Result<()> {
+        let end = self.file.index.read().end();
+        rows.first.map_or(Ok(()), |first| encoded::check_order(first, after.max(end.last)))?;
+        let mut entries = &rows.entries[..];
+        while !entries.is_empty() {
+            let before = entries;
+            let entry = FooterEntry::take(&mut entries).expect("the entries were just encoded");
+            let indexed = self.file.index.write().push(entry.stored_bytes, entry.headers);
+            indexed.expect("the rows were checked");
+            self.footer.add(&before[..before.len() - entries.len()]);
         }
-        self.add_block(&block)?;
-        self.write_buffer()
-    }
-
-    fn add_block(&mut self, block: &[HistoryRow<'_>]) -> Result<()> {
-        if block.is_empty() {
-            return Ok(());
-        }
-        let (headers, begin) = (rows::encode_headers(block), self.buffer.len());
-        block::encode(&mut self.buffer, |payload| rows::put_payload(&headers, block, payload));
-        let stored_bytes = (self.buffer.len() - begin) as u64;
-        self.footer.add(stored_bytes, &headers, block)?;
-        self.file.index.write().push(stored_bytes, &headers).expect("the rows were checked");
-        if self.buffer.len() as u64 >= self.sync_bytes {
-            self.write_buffer()?;
-        }
-        Ok(())
-    }
-
-    fn write_buffer(&mut self) -> Result<()> {
-        let mut blocks = std::mem::take(&mut self.buffer);
-        let offset = self.rows_bytes() - blocks.len() as u64;
-        self.write_blocks(&mut blocks, offset)?;
-        blocks.clear();
-        self.buffer = blocks;
-        Ok(())
+        self.write_blocks(&mut rows.blocks, end.stored_bytes)
     }
 
     /// Syncs at each multiple of `sync_bytes`, so that those fsyncs make no page be written twice.
@@ -168,18 +156,4 @@ impl FileWriter {
         self.file.index.write().shrink_to_fit();
         Ok(footer.len() as u64)
     }
-}
-
-fn check_row(revision: Revision, record: &[u8], last: Revision) -> Result<()> {
-    let invalid = |reason| Err(HistoryFilesError::InvalidRow { revision, reason });
-    if revision <= last {
-        return invalid("it does not follow the previous row");
-    }
-    if !revision.is_in_range() {
-        return invalid("its revision is out of range");
-    }
-    if record.len() > RECORD_BYTES_MAX {
-        return invalid("its record is too long");
-    }
-    Ok(())
 }

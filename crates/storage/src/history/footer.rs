@@ -1,7 +1,7 @@
 //! The end of a sealed file. It has an entry for each block of rows, with the rows' headers and their records without values.
 
 use prost::encoding::{decode_varint, encode_varint};
-use store::{Record, RecordView, Revision, RowKind};
+use store::{RecordView, Revision, RowKind};
 
 use super::block;
 use super::error::{HistoryFilesError, Result};
@@ -46,35 +46,41 @@ pub(super) struct FooterEntry<'a> {
     summaries: &'a [u8],
 }
 
+/// Appends the entry of a block of rows to `entries`. Fails if a record is not a `KeyValue`.
+pub(super) fn put_entry(
+    stored_bytes: u64,
+    headers: &[u8],
+    rows: &[HistoryRow<'_>],
+    entries: &mut Vec<u8>,
+) -> Result<()> {
+    let mut summaries = Vec::new();
+    for &(revision, _, record) in rows {
+        let Ok(view) = RecordView::parse(record) else {
+            let reason = "its record is not an encoded KeyValue";
+            return Err(HistoryFilesError::InvalidRow { revision, reason });
+        };
+        let summary = RecordView { value: &[], ..view };
+        encode_varint(summary.encoded_len() as u64, &mut summaries);
+        summary.write_to(&mut summaries);
+    }
+    encode_varint(stored_bytes, entries);
+    put_with_length(headers, entries);
+    put_with_length(&summaries, entries);
+    Ok(())
+}
+
 impl FooterBuilder {
-    /// Adds the entry of the file's next block. Fails if a record is not a `KeyValue`.
-    pub fn add(
-        &mut self,
-        stored_bytes: u64,
-        headers: &[u8],
-        rows: &[HistoryRow<'_>],
-    ) -> Result<()> {
-        let mut summaries = Vec::new();
-        for &(revision, _, record) in rows {
-            let Ok(view) = RecordView::parse(record) else {
-                let reason = "its record is not an encoded KeyValue";
-                return Err(HistoryFilesError::InvalidRow { revision, reason });
-            };
-            let summary = Record::encode(&RecordView { value: &[], ..view });
-            put_with_length(summary.as_bytes(), &mut summaries);
-        }
-        encode_varint(stored_bytes, &mut self.entries);
-        put_with_length(headers, &mut self.entries);
-        put_with_length(&summaries, &mut self.entries);
+    /// Adds the entry of the file's next block, as [`put_entry`] has encoded it.
+    pub fn add(&mut self, entry: &[u8]) {
+        self.entries.extend_from_slice(entry);
         if self.entries.len() >= BLOCK_BYTES {
             self.close_block();
         }
-        Ok(())
     }
 
     fn close_block(&mut self) {
         if !self.entries.is_empty() {
-            block::encode(&mut self.blocks, |payload| payload.append(&mut self.entries));
+            block::encode(&mut self.blocks, true, |payload| payload.append(&mut self.entries));
         }
     }
 

@@ -10,7 +10,7 @@ use store::Revision;
 
 use super::catalogue::{Catalogue, CatalogueEntry, DeadRows};
 use super::error::{HistoryFilesError, Result};
-use super::file::RowFile;
+use super::file::{ReadMode, RowFile};
 use super::footer::{FooterEntry, RowSummary};
 use super::index::Index;
 use super::rows::{HistoryRow, RowBlock, RowHeaders};
@@ -27,9 +27,9 @@ pub(super) struct ListedFile {
     dead_bytes: u64,
 }
 
-/// A block with at least one live row.
-pub(super) struct LiveBlock {
-    pub offset: u64,
+/// A block with at least one live row. It keeps no file open.
+pub(crate) struct LiveBlock {
+    pub(super) offset: u64,
     block: RowBlock,
     first_row: usize,
     dead: DeadRows,
@@ -57,13 +57,14 @@ pub(super) fn read_live_block(
     files: &[ListedFile],
     from: Revision,
     to: Revision,
+    mode: ReadMode,
 ) -> Result<Option<LiveBlock>> {
     let later = &files[files.partition_point(|listed| listed.entry.last < from)..];
     for listed in later.iter().take_while(|listed| listed.entry.first <= to) {
         let CatalogueEntry { last, dead, .. } = &listed.entry;
         let found = listed.file.index.read().first_live(from, to.min(*last), dead);
         if let Some(row) = found {
-            return listed.read(row.block).map(Some);
+            return listed.read(row.block, mode).map(Some);
         }
     }
     Ok(None)
@@ -154,9 +155,9 @@ impl ListedFile {
         FileUsage { bytes, dead_bytes: self.dead_bytes.min(bytes) }
     }
 
-    fn read(&self, block: usize) -> Result<LiveBlock> {
+    fn read(&self, block: usize, mode: ReadMode) -> Result<LiveBlock> {
         let place = self.file.index.read().block(block);
-        let rows = self.file.read_rows(block)?;
+        let rows = self.file.read_rows(block, mode)?;
         let dead = self.entry.dead.clone();
         Ok(LiveBlock {
             offset: place.offset,

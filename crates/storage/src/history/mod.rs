@@ -7,7 +7,7 @@
 //! |---|---|
 //! | `error`, `options`, `catalogue`, `block`, `rows`, `selection` | plain values, encodings, and the cleaner's policy |
 //! | `footer`, `index` | what is known of a file's rows without their values, on disk and in memory |
-//! | `file` | one open file |
+//! | `encoded`, `file` | rows as blocks, before they are in a file; one open file |
 //! | `listed`, `file_writer`, `directory` | reading a file, writing one, and creating and removing them |
 //! | `reader`, `rewrite` | reading all files; copying the live rows of some |
 //! | `writer` | [`HistoryFiles`], with the cleaner |
@@ -15,6 +15,7 @@
 mod block;
 mod catalogue;
 mod directory;
+mod encoded;
 mod error;
 mod file;
 mod file_writer;
@@ -32,8 +33,10 @@ mod writer;
 
 pub(crate) use block::stored_payload_bytes;
 pub use catalogue::{Catalogue, CatalogueEntry, DeadRows};
+pub(crate) use encoded::EncodedRows;
 pub use error::HistoryFilesError;
 pub use footer::RowSummary;
+pub(crate) use listed::LiveBlock;
 pub use options::HistoryOptions;
 pub use reader::{HistoryReader, SharedHistory};
 pub use rows::HistoryRow;

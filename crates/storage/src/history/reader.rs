@@ -11,8 +11,9 @@ use store::{Record, Revision};
 
 use super::catalogue::Catalogue;
 use super::error::{HistoryFilesError, Result};
+use super::file::ReadMode;
 use super::footer::RowSummary;
-use super::listed::{self, ListedFile};
+use super::listed::{self, ListedFile, LiveBlock};
 use super::rows::HistoryRow;
 
 /// The newest state of the history, with every row that was appended, synced or not. Cloning shares it.
@@ -71,7 +72,19 @@ impl SharedHistory {
     /// If its block cannot be read or is damaged.
     pub fn load(&self, revision: Revision) -> Result<Option<Record>> {
         let files = self.0.lock().newest.clone();
-        load(&files, revision)
+        load(&files, revision, ReadMode::Waiting)
+    }
+
+    /// As [`Self::load`], but also `None` if the row's block is not in the page cache or cannot be read. Does not block.
+    pub fn load_cached(&self, revision: Revision) -> Option<Record> {
+        let files = self.0.lock().newest.clone();
+        load(&files, revision, ReadMode::CachedOnly).ok()?
+    }
+
+    /// The block with the first unmarked row from `first` to the end of the main revision `to`. Blocks.
+    pub(crate) fn first_block(&self, first: Revision, to: i64) -> Result<Option<LiveBlock>> {
+        let files = self.0.lock().newest.clone();
+        listed::read_live_block(&files, first, Revision::new(to, i64::MAX), ReadMode::Waiting)
     }
 
     /// A reader that sees no later append or mark. The cleaner cannot end it, so use it only briefly. Does no I/O.
@@ -142,7 +155,7 @@ impl HistoryReader {
     /// # Errors
     /// If its block cannot be read or is damaged, or the cleaner has ended this reader.
     pub fn load(&self, revision: Revision) -> Result<Option<Record>> {
-        load(&self.files()?, revision)
+        load(&self.files()?, revision, ReadMode::Waiting)
     }
 
     /// Visits the unmarked rows from `first` to the end of the main revision `to`, in order, until told to stop. Blocks.
@@ -167,7 +180,7 @@ impl HistoryReader {
     ) -> Result<ControlFlow<()>> {
         let mut next = first;
         loop {
-            let block = listed::read_live_block(&self.files()?, next, last)?;
+            let block = listed::read_live_block(&self.files()?, next, last, ReadMode::Waiting)?;
             let Some(block) = block else { return Ok(ControlFlow::Continue(())) };
             let mut rows = block.rows().filter(|(revision, ..)| (first..=last).contains(revision));
             if rows.try_for_each(&mut *visit).is_break() {
@@ -223,8 +236,10 @@ impl Drop for HistoryReader {
     }
 }
 
-fn load(files: &[ListedFile], revision: Revision) -> Result<Option<Record>> {
-    let Some(block) = listed::read_live_block(files, revision, revision)? else { return Ok(None) };
+fn load(files: &[ListedFile], revision: Revision, mode: ReadMode) -> Result<Option<Record>> {
+    let Some(block) = listed::read_live_block(files, revision, revision, mode)? else {
+        return Ok(None);
+    };
     let row = block.rows().find(|(found, ..)| *found == revision);
     let (.., record) = row.expect("the block's headers are those of the index");
     Record::from_encoded(record).map(Some).map_err(|_| {

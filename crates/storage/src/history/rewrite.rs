@@ -7,7 +7,7 @@ use store::Revision;
 
 use super::directory::Directory;
 use super::error::Result;
-use super::file::RowFile;
+use super::file::{ReadMode, RowFile};
 use super::file_writer::FileWriter;
 use super::listed::{self, ListedFile, LiveBlock};
 use super::options::HistoryOptions;
@@ -59,8 +59,12 @@ impl Rewrite {
     fn read_blocks(&self, step_bytes: u64) -> Result<Vec<LiveBlock>> {
         let (mut blocks, mut next, mut bytes) = (Vec::new(), self.next, 0);
         while bytes < step_bytes
-            && let Some(block) =
-                listed::read_live_block(&self.sources, next, Revision::new(i64::MAX, 0))?
+            && let Some(block) = listed::read_live_block(
+                &self.sources,
+                next,
+                Revision::new(i64::MAX, 0),
+                ReadMode::Waiting,
+            )?
         {
             next = block.next_revision();
             bytes += block.plain_bytes();

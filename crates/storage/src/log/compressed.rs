@@ -6,9 +6,6 @@ use super::LogRecord;
 use crate::compression::{self, DamagedFrame};
 use crate::position::LogPosition;
 
-/// The zstd level. Clients wait for the log, and it is written only once, so speed counts more than for rows.
-const LEVEL: i32 = -1;
-
 /// The most payload in a record with several entries. Reading any of them decompresses all.
 const RUN_BYTES_MAX: usize = 64 << 10;
 /// A shorter run does not shrink enough to be worth an attempt.
@@ -49,7 +46,7 @@ fn encode(entries: &[&LogRecord], plain_bytes: usize) -> Option<Vec<u8>> {
         plain.put_u32_le(entry.payload.len() as u32);
         plain.put_slice(&entry.payload);
     }
-    let mut payload = compression::compress(&plain, LEVEL)?;
+    let mut payload = compression::compress(&plain)?;
     payload.put_u32_le(entries.len() as u32);
     Some(payload)
 }

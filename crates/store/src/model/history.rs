@@ -20,18 +20,32 @@ pub trait History: Send + Sync {
     /// index.
     fn load(&self, revision: Revision) -> Result<Record, HistoryError>;
 
-    /// Visits the rows with `from <= main <= to` in order of revision until told to stop. `visit` may read the history.
+    /// The records of several rows, in the order of `revisions`. Rows that are stored together are read together.
+    ///
+    /// # Errors
+    /// As [`Self::load`].
+    fn load_many(&self, revisions: &[Revision]) -> Result<Vec<Record>, HistoryError> {
+        revisions.iter().map(|revision| self.load(*revision)).collect()
+    }
+
+    /// The record of one row, if reading it needs no wait for the disk. Otherwise, and after an error, ask [`Self::load`].
+    fn load_without_waiting(&self, _revision: Revision) -> Option<Record> {
+        None
+    }
+
+    /// Visits the encoded records from `first` to the end of the main revision `to`, in order, until told to stop.
+    /// `visit` may read the history.
     ///
     /// # Errors
     /// When a row cannot be read.
-    fn scan(
+    fn scan_encoded(
         &self,
-        from: i64,
+        first: Revision,
         to: i64,
-        visit: &mut dyn FnMut(Revision, RowKind, Record) -> ControlFlow<()>,
+        visit: &mut EncodedRowVisitor<'_>,
     ) -> Result<(), HistoryError>;
 
-    /// As [`Self::scan`], from a row within a main revision. By default, that revision's earlier rows are read too.
+    /// As [`Self::scan_encoded`], with a copy of each record.
     ///
     /// # Errors
     /// When a row cannot be read.
@@ -41,10 +55,40 @@ pub trait History: Send + Sync {
         to: i64,
         visit: &mut dyn FnMut(Revision, RowKind, Record) -> ControlFlow<()>,
     ) -> Result<(), HistoryError> {
-        self.scan(first.main, to, &mut |revision, kind, record| {
-            if revision < first { ControlFlow::Continue(()) } else { visit(revision, kind, record) }
-        })
+        let mut outcome = Ok(());
+        self.scan_encoded(first, to, &mut |revision, kind, encoded| match stored_record(
+            revision, encoded,
+        ) {
+            Ok(record) => visit(revision, kind, record),
+            Err(error) => {
+                outcome = Err(error);
+                ControlFlow::Break(())
+            }
+        })?;
+        outcome
     }
+
+    /// As [`Self::scan_from`], for the rows with `from <= main <= to`.
+    ///
+    /// # Errors
+    /// When a row cannot be read.
+    fn scan(
+        &self,
+        from: i64,
+        to: i64,
+        visit: &mut dyn FnMut(Revision, RowKind, Record) -> ControlFlow<()>,
+    ) -> Result<(), HistoryError> {
+        self.scan_from(Revision::new(from, 0), to, visit)
+    }
+}
+
+/// Takes one row of a scan, with its encoded `mvccpb.KeyValue`.
+pub type EncodedRowVisitor<'a> = dyn FnMut(Revision, RowKind, &[u8]) -> ControlFlow<()> + 'a;
+
+/// Copies the record of a row that a scan has visited.
+pub(crate) fn stored_record(revision: Revision, encoded: &[u8]) -> Result<Record, HistoryError> {
+    Record::from_encoded(encoded)
+        .map_err(|error| HistoryError::Io(format!("the row of revision {revision} is {error}")))
 }
 
 /// A row could not be read. This is fatal: the member's state no longer matches the replicated log.

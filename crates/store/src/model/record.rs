@@ -124,7 +124,7 @@ impl<'a> RecordView<'a> {
     }
 
     /// Appends the encoded message.
-    pub(crate) fn write_to(&self, buffer: &mut impl BufMut) {
+    pub fn write_to(&self, buffer: &mut impl BufMut) {
         put_bytes(TAG_KEY, self.key, buffer);
         put_int(TAG_CREATE, self.create_revision, buffer);
         put_int(TAG_MOD, self.mod_revision, buffer);

@@ -8,7 +8,7 @@ use bytes::Bytes;
 use prost::Message;
 
 use crate::model::change::RowKind;
-use crate::model::history::{History, ReadError};
+use crate::model::history::{History, ReadError, stored_record};
 use crate::model::ids::Revision;
 use crate::model::record::{Record, RecordView};
 use crate::model::row_buffer::{HistoryRow, RowBuffer};
@@ -133,7 +133,8 @@ impl Scope {
         let is_last =
             |(revision, kind, _): HistoryRow| revision.main == self.main && kind == RowKind::Delete;
         let mut found = self.fresh_rows().any(is_last);
-        history.scan(self.main, self.main.min(self.settled), &mut |_, kind, _| {
+        let first = Revision::new(self.main, 0);
+        history.scan_encoded(first, self.main.min(self.settled), &mut |_, kind, _| {
             found |= kind == RowKind::Delete;
             if found { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
         })?;
@@ -156,16 +157,17 @@ impl Scope {
             crc: crc32c::crc32c(BUCKET),
         };
         let mut outcome = Ok(());
-        history.scan(0, self.main.min(self.settled), &mut |revision, kind, record| {
-            outcome = hasher.row((revision, kind, record));
+        let last = self.main.min(self.settled);
+        history.scan_encoded(Revision::default(), last, &mut |revision, kind, encoded| {
+            outcome = hasher.row(revision, kind, encoded);
             if outcome.is_ok() && !row_taken() {
                 outcome = Err(Error::Stopped.into());
             }
             if outcome.is_ok() { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
         })?;
         outcome?;
-        for row in self.fresh_rows() {
-            hasher.row(row)?;
+        for (revision, kind, record) in self.fresh_rows() {
+            hasher.row(revision, kind, record.as_bytes())?;
         }
         Ok(HashKv {
             hash: hasher.finish()?,
@@ -188,18 +190,18 @@ struct Hasher<'a> {
 
 impl Hasher<'_> {
     /// Takes the next row in order of revision.
-    fn row(&mut self, row: HistoryRow) -> Result<(), Stop> {
-        if row.0.main <= self.compacted {
-            self.unchecked_bytes += row.2.memory_bytes();
-            self.unchecked.push(row);
-            if self.unchecked.len() < CHECKED_ROWS_MAX && self.unchecked_bytes < CHECKED_BYTES_MAX {
-                return Ok(());
-            }
-            return self.check();
+    fn row(&mut self, revision: Revision, kind: RowKind, encoded: &[u8]) -> Result<(), Stop> {
+        if revision.main > self.compacted {
+            self.check()?;
+            return self.add(revision, kind, encoded);
         }
-        self.check()?;
-        self.add(row.0, row.1, &row.2);
-        Ok(())
+        let record = stored_record(revision, encoded)?;
+        self.unchecked_bytes += record.memory_bytes();
+        self.unchecked.push((revision, kind, record));
+        if self.unchecked.len() < CHECKED_ROWS_MAX && self.unchecked_bytes < CHECKED_BYTES_MAX {
+            return Ok(());
+        }
+        self.check()
     }
 
     fn check(&mut self) -> Result<(), Stop> {
@@ -219,30 +221,33 @@ impl Hasher<'_> {
             });
             Ok::<_, Stop>(())
         })?;
-        rows.iter().for_each(|(revision, kind, record)| self.add(*revision, *kind, record));
-        rows.clear();
+        for (revision, kind, record) in rows.drain(..) {
+            self.add(revision, kind, record.as_bytes())?;
+        }
         (self.unchecked, self.unchecked_bytes) = (rows, 0);
         Ok(())
     }
 
     /// Hashes the row as etcd's database stores it: the revision (with a `t` suffix for a tombstone), then the
     /// `KeyValue` (only the key for a tombstone).
-    fn add(&mut self, revision: Revision, kind: RowKind, record: &Record) {
+    fn add(&mut self, revision: Revision, kind: RowKind, encoded: &[u8]) -> Result<(), Stop> {
         let mut name = [b'_'; 18];
         name[..8].copy_from_slice(&revision.main.to_be_bytes());
         name[9..17].copy_from_slice(&revision.sub.to_be_bytes());
         name[17] = b't';
         match kind {
             RowKind::Delete => {
+                let record = stored_record(revision, encoded)?;
                 let key = RecordView { key: record.view().key, ..RecordView::default() };
                 self.append(&name);
                 self.append(Record::encode(&key).as_bytes());
             }
             RowKind::Put => {
                 self.append(&name[..17]);
-                self.append(record.as_bytes());
+                self.append(encoded);
             }
         }
+        Ok(())
     }
 
     fn append(&mut self, bytes: &[u8]) {

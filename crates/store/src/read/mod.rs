@@ -33,8 +33,8 @@ impl SharedStore {
         range::respond(&Shared::new(self, None), request, header).map_err(Stop::into_error)
     }
 
-    /// Like [`Self::range`], but blocks only on the lock. Returns `None` if the response exceeds `quick` or needs a row
-    /// that is not in memory; the caller then falls back to [`Self::range`] or [`Self::range_pieces`].
+    /// Like [`Self::range`], but blocks only on the lock. Returns `None` if the response exceeds `quick`, needs the disk,
+    /// or needs more than a few rows of the history; the caller then falls back to [`Self::range`] or [`Self::range_pieces`].
     ///
     /// # Errors
     /// As [`Self::range`].
@@ -45,7 +45,7 @@ impl SharedStore {
         quick: QuickReadLimits,
     ) -> Result<Option<Bytes>, ReadError> {
         let store = self.store.read();
-        match range::respond(&Direct::new(&store, None, quick), request, header) {
+        match range::respond(&Direct::quick(&store, self.history(), quick), request, header) {
             Ok(encoded) => Ok(Some(encoded)),
             Err(Stop::NotQuick) => Ok(None),
             Err(Stop::Failed(error)) => Err(error),

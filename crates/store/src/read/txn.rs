@@ -7,13 +7,15 @@ use api::etcdserverpb::compare::{CompareResult, CompareTarget, TargetUnion};
 use api::etcdserverpb::request_op::Request;
 use api::etcdserverpb::response_op::Response;
 use api::etcdserverpb::{
-    Compare, RangeRequest, RequestOp, ResponseHeader, ResponseOp, TxnRequest, TxnResponse,
+    Compare, RangeRequest, RangeResponse, RequestOp, ResponseHeader, ResponseOp, TxnRequest,
+    TxnResponse,
 };
+use prost::Message;
 
 use crate::index::Bounds;
 use crate::model::history::{History, HistoryError, ReadError};
 use crate::model::record::RecordView;
-use crate::read::range::{Shared, Stop, View};
+use crate::read::range::{self, Direct, QuickReadLimits, Shared, Stop, View, revision_in_txn};
 use crate::read::reply::Reply;
 use crate::read::response::{Collector, Delivery};
 use crate::state::shared::SharedStore;
@@ -39,20 +41,11 @@ impl SharedStore {
         let view = Shared::new(self, None);
         let (now, succeeded) = view
             .with(|store| {
-                store.alarms.check_read()?;
-                let mut path = Path::new();
-                store
-                    .choose(request, self.history(), &mut path)
-                    .map_err(|error| Stop::Failed(self.read_error(error, None)))?;
-                let mut lowest = store.current;
-                for range in ranges(branch(request, path[0])) {
-                    store.check_range_in_txn(range)?;
-                    if range.revision > 0 {
-                        lowest = lowest.min(range.revision);
-                    }
-                }
-                view.pin(lowest)?;
-                Ok((store.current, path[0]))
+                let succeeded = self.choose_reads(store, request)?;
+                let revisions = ranges(branch(request, succeeded))
+                    .map(|range| revision_in_txn(range, store.current));
+                view.pin(revisions.min().unwrap_or(store.current))?;
+                Ok((store.current, succeeded))
             })
             .map_err(Stop::into_error)?;
         let mut collector = Collector::new(Delivery::Send { inline_bytes_max }, now);
@@ -69,6 +62,62 @@ impl SharedStore {
         let header = Some(ResponseHeader { revision: now, ..*header });
         let reply = Reply::Txn(TxnResponse { header, succeeded, responses });
         Ok(collector.finish(reply, |_| view.into_pin()))
+    }
+
+    /// Like [`Self::txn_read_only`], but blocks only on the lock. Returns `None` unless the transaction compares and reads
+    /// only single keys, and all of them together are within the limits of [`Self::range_quick`].
+    ///
+    /// # Errors
+    /// As [`Self::range`].
+    pub fn txn_quick(
+        &self,
+        request: &TxnRequest,
+        header: &ResponseHeader,
+        quick: QuickReadLimits,
+    ) -> Result<Option<Reply>, ReadError> {
+        match self.read_single_keys(request, header, quick) {
+            Ok(response) => Ok(Some(Reply::Txn(response))),
+            Err(Stop::NotQuick) => Ok(None),
+            Err(Stop::Failed(error)) => Err(error),
+        }
+    }
+
+    fn read_single_keys(
+        &self,
+        request: &TxnRequest,
+        header: &ResponseHeader,
+        quick: QuickReadLimits,
+    ) -> Result<TxnResponse, Stop> {
+        let store = self.store.read();
+        let ops = || request.success.iter().chain(&request.failure);
+        if request.compare.len() + ops().count() > quick.rows_max
+            || !ops().all(is_get)
+            || !request.compare.iter().all(|compare| store.is_quick_compare(compare))
+        {
+            return Err(Stop::NotQuick);
+        }
+        let (succeeded, now) = (self.choose_reads(&store, request)?, store.current);
+        let view = Direct::quick(&store, self.history(), quick);
+        let (mut responses, mut bytes_left) = (Vec::new(), quick.bytes_max);
+        for range in ranges(branch(request, succeeded)) {
+            let encoded = range::encode_at(&view, range, revision_in_txn(range, now), now, quick)?;
+            bytes_left = bytes_left.checked_sub(encoded.len()).ok_or(Stop::NotQuick)?;
+            let response = RangeResponse::decode(encoded).expect("encoded above");
+            responses.push(ResponseOp { response: Some(Response::ResponseRange(response)) });
+        }
+        let header = Some(ResponseHeader { revision: now, ..*header });
+        Ok(TxnResponse { header, succeeded, responses })
+    }
+
+    /// Evaluates the comparisons of a transaction that only reads, and checks the ranges of the branch that it takes.
+    fn choose_reads(&self, store: &Store, request: &TxnRequest) -> Result<bool, Stop> {
+        store.alarms.check_read()?;
+        let mut path = Path::new();
+        store
+            .choose(request, self.history(), &mut path)
+            .map_err(|error| Stop::Failed(self.read_error(error, None)))?;
+        ranges(branch(request, path[0])).try_for_each(|range| store.check_range_in_txn(range))?;
+        Ok(path[0])
     }
 }
 
@@ -91,6 +140,14 @@ impl Store {
             }
         }
         Ok(())
+    }
+
+    /// Whether the comparison concerns one key, and needs nothing from the history.
+    fn is_quick_compare(&self, compare: &Compare) -> bool {
+        let is_in_memory =
+            || self.live(&compare.key).is_none_or(|entry| self.newest_in_memory(entry).is_some());
+        compare.range_end.is_empty()
+            && (compare.target != CompareTarget::Value as i32 || is_in_memory())
     }
 
     /// Every key in the range must match. An empty range is compared as one missing key: its numeric fields are 0, and
@@ -131,6 +188,10 @@ impl Store {
 
 pub(crate) fn branch(request: &TxnRequest, holds: bool) -> &[RequestOp] {
     if holds { &request.success } else { &request.failure }
+}
+
+fn is_get(op: &RequestOp) -> bool {
+    matches!(&op.request, Some(Request::RequestRange(range)) if range.range_end.is_empty())
 }
 
 fn ranges(ops: &[RequestOp]) -> impl Iterator<Item = &RangeRequest> {

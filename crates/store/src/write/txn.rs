@@ -7,7 +7,7 @@ use api::etcdserverpb::{ResponseHeader, ResponseOp, TxnRequest, TxnResponse};
 
 use crate::model::change::Change;
 use crate::model::history::{History, HistoryError};
-use crate::read::range::{Direct, QuickReadLimits};
+use crate::read::range::Direct;
 use crate::read::reply::header;
 use crate::read::response::Collector;
 use crate::read::txn::{Path, branch};
@@ -77,8 +77,7 @@ fn execute(
     for op in ops {
         let response = match &op.request {
             Some(Request::RequestRange(range)) => {
-                let history = Some(transaction.history);
-                let view = Direct::new(transaction.store, history, QuickReadLimits::UNLIMITED);
+                let view = Direct::new(transaction.store, transaction.history);
                 Some(Response::ResponseRange(collector.range(
                     &view,
                     range,

@@ -148,7 +148,7 @@ fn a_quick_range_gives_up_rather_than_take_long_or_wait() {
     let limited = RangeRequest { limit: 1_000, ..all_keys() };
     assert_eq!(quick(&limited, 1_000).unwrap(), member.store.range(&limited, &HEADER).unwrap());
     // An old revision is in the history only.
-    assert!(quick(&RangeRequest { revision: 100, limit: 1, ..all_keys() }, 1_000).is_none());
+    assert!(quick(&RangeRequest { revision: 100, ..all_keys() }, 1_000).is_none());
     // A keys-only range does not need to load evicted rows.
     let (mut cold, _) = both(0);
     cold.apply_all(&[]);

@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, reason = "a panic fails the test")]
 
 mod auth;
+mod cold_reads;
 mod commands;
 mod common;
 mod compaction;

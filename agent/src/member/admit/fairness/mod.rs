@@ -81,7 +81,12 @@ impl Fairness {
 
     /// Whether a response, or a part of one, is so long that it must call [`Self::wait_to_send`].
     pub fn is_long(bytes: usize) -> bool {
-        bytes >= host::limit("long response bytes", LONG_RESPONSE_BYTES, 256..=8_192)
+        bytes >= Self::long_bytes()
+    }
+
+    /// The length from which a response [is long](Self::is_long).
+    pub fn long_bytes() -> usize {
+        host::limit("long response bytes", LONG_RESPONSE_BYTES, 256..=8_192)
     }
 
     /// Waits until `bytes` may be encoded and sent. Nothing is held afterwards, so a slow client delays no other.

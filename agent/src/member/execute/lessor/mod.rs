@@ -376,15 +376,11 @@ mod tests {
             Err(store::HistoryError::Missing(revision))
         }
 
-        fn scan(
+        fn scan_encoded(
             &self,
+            _: store::Revision,
             _: i64,
-            _: i64,
-            _: &mut dyn FnMut(
-                store::Revision,
-                store::RowKind,
-                store::Record,
-            ) -> std::ops::ControlFlow<()>,
+            _: &mut store::EncodedRowVisitor<'_>,
         ) -> Result<(), store::HistoryError> {
             Ok(())
         }

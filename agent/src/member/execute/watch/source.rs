@@ -96,11 +96,11 @@ mod tests {
             Err(HistoryError::Missing(revision))
         }
 
-        fn scan(
+        fn scan_encoded(
             &self,
+            _: Revision,
             _: i64,
-            _: i64,
-            _: &mut dyn FnMut(Revision, RowKind, Record) -> ControlFlow<()>,
+            _: &mut store::EncodedRowVisitor<'_>,
         ) -> Result<(), HistoryError> {
             self.0.send(()).unwrap();
             Ok(())

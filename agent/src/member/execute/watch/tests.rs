@@ -1,7 +1,6 @@
 //! The service over a real store with its history in memory; a client that speaks gRPC frames.
 
 use std::collections::BTreeMap;
-use std::ops::ControlFlow;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -44,20 +43,20 @@ impl History for Rows {
         Ok(record.clone())
     }
 
-    fn scan(
+    fn scan_encoded(
         &self,
-        from: i64,
+        first: Revision,
         to: i64,
-        visit: &mut dyn FnMut(Revision, RowKind, Record) -> ControlFlow<()>,
+        visit: &mut store::EncodedRowVisitor<'_>,
     ) -> Result<(), HistoryError> {
         if let Some(action) = self.before_next_scan.lock().take() {
             action();
         }
-        let range = Revision::new(from, 0)..Revision::new(to + 1, 0);
+        let range = first..Revision::new(to + 1, 0).max(first);
         let copy = |(revision, row): (&Revision, &(RowKind, Record))| (*revision, row.clone());
         let rows: Vec<_> = self.stored.lock().range(range).map(copy).collect();
         for (revision, (kind, record)) in rows {
-            if visit(revision, kind, record).is_break() {
+            if visit(revision, kind, record.as_bytes()).is_break() {
                 break;
             }
         }

@@ -74,7 +74,7 @@ fn format_4() -> TempDir {
     schema::set_meta(&tables, schema::META_POSITION, LogPosition::new(1, 1).to_bytes()).unwrap();
     schema::set_meta(&tables, schema::META_LEASE_CLOCK, [1; 9]).unwrap();
     for main in 1..=ROWS {
-        let stored = compression::compress(&record(main), 1).unwrap_or_else(|| record(main));
+        let stored = compression::compress(&record(main)).unwrap_or_else(|| record(main));
         let numbers = [main, 0, 1].map(i64::to_le_bytes);
         let sum = crc32c::crc32c(&[numbers.as_flattened(), &stored].concat()).cast_signed();
         let (head, tail) = stored.split_at(stored.len().min(976));

@@ -1,121 +1,130 @@
 //! Reads rows from the history files, and from the overlay of uncommitted rows.
 
-use std::ops::ControlFlow;
+use std::sync::Arc;
 
-use store::{History, HistoryError, Record, Revision, RowBuffer, RowKind};
+use store::{EncodedRowVisitor, History, HistoryError, Record, Revision, RowBuffer, RowKind};
 
 use super::Backend;
-use crate::backend::error::BackendError;
 use crate::backend::read::generation::Generation;
+use crate::history::{HistoryFilesError, HistoryRow, LiveBlock};
 
-/// Rows read at once. The visitor runs between such steps, so a slow one keeps no file on disk.
+/// Rows that a scan takes from the overlay at once.
 const STEP_ROWS: usize = 512;
-/// Bytes of records after which a step ends early.
+/// Bytes of records after which such a step ends early.
 const STEP_BYTES: usize = 1 << 20;
 
-type StoredRow = (Revision, RowKind, Record);
+type PendingRow = (Revision, RowKind, Record);
+
+/// The next rows of a scan. They keep no file on disk, however slow the visitor is.
+enum Step {
+    Stored(LiveBlock),
+    /// Empty at the end.
+    Pending(Vec<PendingRow>),
+}
 
 impl History for Backend {
     fn load(&self, revision: Revision) -> Result<Record, HistoryError> {
-        let generation = {
-            let view = self.0.shared.view.read();
-            if let Some(record) = view.overlay.get(revision) {
-                return Ok(record);
-            }
-            view.generation.clone()
-        };
-        let found = generation.history.load(revision);
-        let found = found.map_err(|error| self.unreadable(&generation, error.into()))?;
-        found.ok_or(HistoryError::Missing(revision))
+        match self.overlay_and_files(|overlay| overlay.get(revision)) {
+            (Some(record), _) => Ok(record),
+            (None, generation) => self.load_stored(&generation, revision),
+        }
     }
 
-    fn scan(
-        &self,
-        from: i64,
-        to: i64,
-        visit: &mut dyn FnMut(Revision, RowKind, Record) -> ControlFlow<()>,
-    ) -> Result<(), HistoryError> {
-        self.scan_from(Revision::new(from, 0), to, visit)
+    fn load_many(&self, revisions: &[Revision]) -> Result<Vec<Record>, HistoryError> {
+        let (mut records, generation) = self.overlay_and_files(|overlay| {
+            revisions.iter().map(|revision| overlay.get(*revision)).collect::<Vec<_>>()
+        });
+        let mut missing: Vec<_> =
+            revisions.iter().zip(&mut records).filter(|(_, record)| record.is_none()).collect();
+        // In this order, each block is read once.
+        missing.sort_unstable_by_key(|(revision, _)| **revision);
+        for (revision, record) in missing {
+            *record = Some(self.load_stored(&generation, *revision)?);
+        }
+        Ok(records.into_iter().flatten().collect())
     }
 
-    fn scan_from(
+    fn load_without_waiting(&self, revision: Revision) -> Option<Record> {
+        let (pending, generation) = self.overlay_and_files(|overlay| overlay.get(revision));
+        pending.or_else(|| generation.history.load_cached(revision))
+    }
+
+    fn scan_encoded(
         &self,
         mut first: Revision,
         to: i64,
-        visit: &mut dyn FnMut(Revision, RowKind, Record) -> ControlFlow<()>,
+        visit: &mut EncodedRowVisitor<'_>,
     ) -> Result<(), HistoryError> {
         loop {
-            let rows = self.step(first, to)?;
-            let Some((last, ..)) = rows.last() else { return Ok(()) };
-            first = Revision::new(last.main, last.sub + 1);
-            for (revision, kind, record) in rows {
-                if visit(revision, kind, record).is_break() {
-                    return Ok(());
+            let is_wanted =
+                |(revision, ..): &HistoryRow<'_>| *revision >= first && revision.main <= to;
+            let (flow, next) = match self.step(first, to)? {
+                Step::Stored(block) => {
+                    let mut rows = block.rows().filter(is_wanted);
+                    let flow = rows.try_for_each(|(at, kind, record)| visit(at, kind, record));
+                    (flow, block.next_revision())
                 }
+                Step::Pending(rows) => {
+                    let Some((last, ..)) = rows.last() else { return Ok(()) };
+                    let flow = (rows.iter())
+                        .try_for_each(|(at, kind, record)| visit(*at, *kind, record.as_bytes()));
+                    (flow, Revision::new(last.main, last.sub + 1))
+                }
+            };
+            if flow.is_break() {
+                return Ok(());
             }
+            first = next;
         }
     }
 }
 
 impl Backend {
-    fn unreadable(&self, generation: &Generation, error: BackendError) -> HistoryError {
-        HistoryError::Io(self.corruption_report(generation).pass(error).to_string())
+    /// Reads the overlay, and returns the files to read afterwards. In that order, a row that moves to the files in between is
+    /// never missed.
+    fn overlay_and_files<T>(&self, read: impl FnOnce(&RowBuffer) -> T) -> (T, Arc<Generation>) {
+        let view = self.0.shared.view.read();
+        (read(&view.overlay), view.generation.clone())
     }
 
-    /// The next rows from `first` up to the main revision `to`; empty at the end. The overlay is read first, so a row that
-    /// moves to the files in between is never missed.
-    fn step(&self, first: Revision, to: i64) -> Result<Vec<StoredRow>, HistoryError> {
-        let (pending, generation) = {
-            let view = self.0.shared.view.read();
-            (pending_rows(&view.overlay, first, to), view.generation.clone())
+    fn load_stored(
+        &self,
+        generation: &Generation,
+        revision: Revision,
+    ) -> Result<Record, HistoryError> {
+        let found = generation.history.load(revision);
+        let found = found.map_err(|error| self.unreadable(generation, error))?;
+        found.ok_or(HistoryError::Missing(revision))
+    }
+
+    fn unreadable(&self, generation: &Generation, error: HistoryFilesError) -> HistoryError {
+        HistoryError::Io(self.corruption_report(generation).pass(error.into()).to_string())
+    }
+
+    /// The next rows from `first` up to the main revision `to`.
+    fn step(&self, first: Revision, to: i64) -> Result<Step, HistoryError> {
+        let stored = |generation: &Generation| {
+            let block = generation.history.first_block(first, to);
+            block.map_err(|error| self.unreadable(generation, error))
         };
-        let stored = stored_rows(&generation, first, to);
-        let stored = stored.map_err(|error| self.unreadable(&generation, error))?;
-        Ok(if stored.is_empty() { pending } else { stored })
+        // The overlay has only newer rows than the files, so most steps need not copy any of it.
+        if let Some(block) = stored(&self.generation())? {
+            return Ok(Step::Stored(block));
+        }
+        let (pending, generation) =
+            self.overlay_and_files(|overlay| pending_rows(overlay, first, to));
+        Ok(stored(&generation)?.map_or(Step::Pending(pending), Step::Stored))
     }
 }
 
-/// The rows of one step so far.
-struct Step {
-    rows: Vec<StoredRow>,
-    rows_max: usize,
-    bytes: usize,
-}
-
-impl Step {
-    fn new() -> Self {
-        let rows_max = host::limit("history step rows", STEP_ROWS, 2..=16);
-        Self { rows: Vec::new(), rows_max, bytes: 0 }
-    }
-
-    fn push(&mut self, row: StoredRow) -> ControlFlow<()> {
-        self.bytes += row.2.as_bytes().len();
-        self.rows.push(row);
-        let is_full = self.rows.len() == self.rows_max || self.bytes >= STEP_BYTES;
-        if is_full { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
-    }
-}
-
-fn pending_rows(overlay: &RowBuffer, first: Revision, to: i64) -> Vec<StoredRow> {
-    let mut step = Step::new();
+fn pending_rows(overlay: &RowBuffer, first: Revision, to: i64) -> Vec<PendingRow> {
     let rows = overlay.rows_after(Revision::new(first.main, first.sub - 1));
-    let _ =
-        rows.take_while(|(revision, ..)| revision.main <= to).try_for_each(|row| step.push(row));
-    step.rows
-}
-
-fn stored_rows(
-    generation: &Generation,
-    first: Revision,
-    to: i64,
-) -> Result<Vec<StoredRow>, BackendError> {
-    let (mut step, mut invalid) = (Step::new(), None);
-    generation.history.reader().scan(first, to, &mut |(revision, kind, record)| {
-        let Ok(record) = Record::from_encoded(record) else {
-            invalid = Some(format!("the row of revision {revision} has no valid record"));
-            return ControlFlow::Break(());
-        };
-        step.push((revision, kind, record))
-    })?;
-    invalid.map_or(Ok(step.rows), |reason| Err(BackendError::corrupt(&generation.path, reason)))
+    let mut bytes = 0;
+    rows.take(host::limit("history step rows", STEP_ROWS, 2..=16))
+        .take_while(|(revision, _, record)| {
+            let has_room = bytes < STEP_BYTES;
+            bytes += record.as_bytes().len();
+            has_room && revision.main <= to
+        })
+        .collect()
 }

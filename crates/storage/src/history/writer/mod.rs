@@ -10,6 +10,7 @@ use store::Revision;
 
 use super::catalogue::Catalogue;
 use super::directory::Directory;
+use super::encoded::EncodedRows;
 use super::error::{HistoryFilesError, Result};
 use super::file_writer::FileWriter;
 use super::listed::{self, ListedFile};
@@ -98,20 +99,32 @@ impl HistoryFiles {
     /// # Errors
     /// If a row is malformed or does not follow the previous one, or a write fails.
     pub fn append<'a>(&mut self, rows: impl IntoIterator<Item = HistoryRow<'a>>) -> Result<()> {
-        self.unless_failed(|history| history.append_rows(rows.into_iter()))
+        let mut rows = rows.into_iter().peekable();
+        self.unless_failed(|history| match rows.peek() {
+            Some(_) => history.append_with(|active, last| active.append(rows, last)),
+            None => Ok(()),
+        })
     }
 
-    fn append_rows<'a>(&mut self, rows: impl Iterator<Item = HistoryRow<'a>>) -> Result<()> {
-        let mut rows = rows.peekable();
-        if rows.peek().is_none() {
-            return Ok(());
-        }
+    /// As [`Self::append`], for rows that another thread has encoded.
+    pub(crate) fn append_encoded(&mut self, rows: EncodedRows) -> Result<()> {
+        self.unless_failed(|history| match rows.first {
+            Some(_) => history.append_with(|active, last| active.append_encoded(rows, last)),
+            None => Ok(()),
+        })
+    }
+
+    /// `append` adds at least one row after the given revision.
+    fn append_with(
+        &mut self,
+        append: impl FnOnce(&mut FileWriter, Revision) -> Result<()>,
+    ) -> Result<()> {
         self.seal_if_full(self.file_bytes())?;
         let active = match &mut self.active {
             Some(active) => active,
             none => none.insert(FileWriter::new(self.directory.create()?, &self.options)),
         };
-        active.append(rows, self.last)?;
+        append(active, self.last)?;
         self.last = active.file.index.read().end().last;
         match self.files.last_mut() {
             Some(last) if last.entry.number == active.file.number => last.include_appended_rows(),

@@ -1,5 +1,6 @@
 //! Range reads: selects and orders rows, and encodes the `RangeResponse` directly without building the struct.
 
+mod ahead;
 mod candidate;
 mod chunks;
 mod output;
@@ -34,7 +35,7 @@ pub(crate) const CHUNK_ROWS_MAX: usize = 1000;
 pub(crate) enum Stop {
     /// The read failed.
     Failed(ReadError),
-    /// The read exceeds the [`QuickReadLimits`] limits or needs the database.
+    /// The read exceeds the [`QuickReadLimits`] limits or would wait for the disk.
     NotQuick,
 }
 
@@ -120,6 +121,11 @@ pub(crate) fn readable_revision(store: &Store, request: &RangeRequest) -> Result
         revision if revision < store.compacted => Err(Error::Compacted),
         revision => Ok(revision),
     }
+}
+
+/// The revision to read at, in a transaction that has reached the main revision `now`.
+pub(crate) fn revision_in_txn(request: &RangeRequest, now: i64) -> i64 {
+    if request.revision > 0 { request.revision } else { now }
 }
 
 fn encode<V: View>(

@@ -4,6 +4,7 @@ use api::etcdserverpb::ResponseHeader;
 use bytes::Bytes;
 use prost::encoding::{WireType, encode_key, encode_varint, encoded_len_varint, message};
 
+use super::view::ColdRow;
 use super::{Stop, View};
 use crate::model::ids::Revision;
 use crate::model::record::{Record, RecordView};
@@ -27,6 +28,8 @@ const TAIL_BYTES: usize = 16;
 pub(super) struct Output {
     bytes: Vec<u8>,
     gaps: Vec<Gap>,
+    /// The row of each gap.
+    cold: Vec<ColdRow>,
     /// Bytes that the gaps will take.
     gap_bytes: usize,
     rows: u64,
@@ -36,7 +39,6 @@ pub(super) struct Output {
 
 struct Gap {
     offset: usize,
-    revision: Revision,
     keys_only: bool,
 }
 
@@ -73,6 +75,7 @@ impl Output {
         Self {
             bytes: Vec::new(),
             gaps: Vec::new(),
+            cold: Vec::new(),
             gap_bytes: 0,
             rows: 0,
             bytes_max,
@@ -127,7 +130,8 @@ impl Output {
     /// A row that has to be loaded.
     pub fn cold(&mut self, revision: Revision, record_bytes: u32, keys_only: bool) {
         self.gap_bytes += record_bytes as usize;
-        self.gaps.push(Gap { offset: self.bytes.len(), revision, keys_only });
+        self.gaps.push(Gap { offset: self.bytes.len(), keys_only });
+        self.cold.push(ColdRow { revision, record_bytes });
     }
 
     pub fn has_cold(&self) -> bool {
@@ -141,18 +145,19 @@ impl Output {
 
     /// Loads the rows that are missing and puts them where they belong.
     pub fn load_cold<V: View>(&mut self, view: &V) -> Result<(), Stop> {
-        let gaps = std::mem::take(&mut self.gaps);
+        let (gaps, cold) = (std::mem::take(&mut self.gaps), std::mem::take(&mut self.cold));
         self.gap_bytes = 0;
         let Some(first) = gaps.first() else { return Ok(()) };
         let start = first.offset;
         let tail = self.bytes.split_off(start);
         let mut copied = 0;
-        for gap in &gaps {
+        view.load_each(&cold, |position, record| {
+            let gap = &gaps[position];
             let upto = gap.offset - start;
             self.bytes.extend_from_slice(&tail[copied..upto]);
             copied = upto;
-            self.record(&view.load(gap.revision)?, gap.keys_only);
-        }
+            self.record(record, gap.keys_only);
+        })?;
         self.bytes.extend_from_slice(&tail[copied..]);
         Ok(())
     }

@@ -6,6 +6,7 @@ use api::Error;
 use api::etcdserverpb::{RangeRequest, ResponseHeader};
 use bytes::Bytes;
 
+use super::ahead::RowsAhead;
 use super::output::Output;
 use super::rows::Rows;
 use super::walk::Walk;
@@ -23,6 +24,8 @@ pub struct RangePieces {
     shared: Arc<SharedStore>,
     /// The header, before the first piece.
     head: Bytes,
+    /// Precede `rows`.
+    ahead: RowsAhead,
     rows: Rows,
     /// The encoded bytes that follow the rows, before the last piece.
     tail: Bytes,
@@ -47,24 +50,29 @@ impl RangePieces {
             view.pin(walk.main())?;
             Ok::<_, Stop>((walk, store.current))
         })?;
-        let count = walk.count();
+        let (count, is_old) = (walk.count(), walk.main() < now);
         let mut rows = Rows::new(walk, request);
         rows.prepare(&view)?;
+        let ahead = match &mut rows {
+            Rows::Index(walk) if is_old && walk.is_keys_only() => RowsAhead::encode(&view, walk)?,
+            _ => RowsAhead::default(),
+        };
         let (mut head, mut tail) = (Output::new(usize::MAX), Output::new(usize::MAX));
         head.header(header, now);
         tail.end(rows.more(), count);
-        let lengths = rows.encoded_len(&view)?;
-        let bytes_left = (head.len() + tail.len()) as u64 + lengths.total;
+        let (runs, lengths) = (ahead.lengths(), rows.encoded_len(&view)?);
+        let bytes_left = (head.len() + tail.len()) as u64 + runs.total + lengths.total;
         let (head, tail, pin) = (head.into_bytes(), tail.into_bytes(), view.into_pin());
         Ok(Self {
             shared: shared.clone(),
             head,
+            ahead,
             rows,
             tail,
             pin,
             bytes_left,
             missing_bytes: 0,
-            row_bytes_max: lengths.longest,
+            row_bytes_max: lengths.longest.max(runs.longest),
             is_slow: false,
         })
     }
@@ -74,7 +82,7 @@ impl RangePieces {
         self.bytes_left
     }
 
-    /// The encoded length of the longest row, by which a piece may exceed the size that was asked for.
+    /// The encoded length of the longest row or run of rows, by which a piece may exceed the size that was asked for.
     pub fn row_bytes_max(&self) -> u64 {
         self.row_bytes_max
     }
@@ -83,7 +91,7 @@ impl RangePieces {
     pub fn reserved_bytes(&self) -> usize {
         match &self.rows {
             Rows::Sorted(sorted) => sorted.reserved_bytes(),
-            Rows::Index(_) | Rows::Unsorted(..) => 0,
+            Rows::Index(_) | Rows::Unsorted(..) => self.ahead.reserved_bytes(),
         }
     }
 
@@ -119,7 +127,7 @@ impl RangePieces {
     /// Like [`Self::next`], but locks the store once and never waits for the history. Returns `None`, and consumes
     /// nothing, unless that gives a whole piece. [`Self::next`] then reports the end or the error.
     pub fn next_quick(&mut self, bytes_max: usize) -> Option<Bytes> {
-        if self.is_slow || self.bytes_left == 0 {
+        if self.is_slow || self.bytes_left == 0 || !self.ahead.is_empty() {
             return None;
         }
         let Some((piece, walk)) = self.cached_piece(bytes_max) else {
@@ -168,8 +176,10 @@ impl RangePieces {
         output.expect(self.bytes_left.min(bytes_max as u64) as usize);
         output.raw(&std::mem::take(&mut self.head));
         let view = Shared::new(&self.shared, self.pin.take());
-        self.rows.fill(&view, u64::MAX, &mut output)?;
-        let is_last = self.rows.left() == 0;
+        if self.ahead.fill(bytes_max, &mut output) {
+            self.rows.fill(&view, u64::MAX, &mut output)?;
+        }
+        let is_last = self.ahead.is_empty() && self.rows.left() == 0;
         if is_last {
             output.raw(&self.tail);
         } else {

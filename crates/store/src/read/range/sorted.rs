@@ -78,17 +78,17 @@ impl Sorted {
         output: &mut Output,
     ) -> Result<(), Stop> {
         for _ in 0..rows_max {
-            let Some(row) = self.rows.as_slice().first() else { return Ok(()) };
+            let Some(row) = self.rows.as_slice().first() else { break };
             if !output.has_room_for(row.size) {
-                return Ok(());
+                break;
             }
             match &row.record {
                 Some(record) => output.record(record, self.keys_only),
-                None => output.record(&view.load(row.revision)?, self.keys_only),
+                None => output.cold(row.revision, row.size, self.keys_only),
             }
             self.rows.next();
         }
-        Ok(())
+        output.load_cold(view)
     }
 }
 
@@ -105,7 +105,7 @@ fn gather<V: View>(
     loaded: &mut Reservation,
 ) -> Result<Vec<Candidate>, Stop> {
     let by_value = request.sort_target == SortTarget::Value as i32;
-    let rows_max = rows_max(request);
+    let (rows_max, needs_records) = (rows_max(request), needs_records(request));
     let mut rest = Some(Bounds::new(&request.key, &request.range_end));
     let mut gathered = Vec::new();
     let mut filter = KeyFilter { main, created_before: created_before(request) };
@@ -119,7 +119,9 @@ fn gather<V: View>(
             if gathered.len() >= rows_max {
                 return Ok(gathered);
             }
-            row.complete(view, by_value)?;
+            if needs_records {
+                row.complete(view, by_value)?;
+            }
             if !passes(&row, request) {
                 continue;
             }
@@ -137,6 +139,13 @@ fn gather<V: View>(
         batch_rows = (2 * batch_rows).min(super::CHUNK_ROWS_MAX);
     }
     Ok(gathered)
+}
+
+/// Whether the request sorts or filters by a field that the index lacks for a key's earlier versions.
+fn needs_records(request: &RangeRequest) -> bool {
+    let is_sorted_by_index =
+        matches!(SortTarget::try_from(request.sort_target), Ok(SortTarget::Key | SortTarget::Mod));
+    !is_sorted_by_index || request.min_create_revision != 0 || request.max_create_revision != 0
 }
 
 /// The create revision from which the request's upper bounds exclude a key. No key is modified before its creation.

@@ -4,9 +4,9 @@ use api::etcdserverpb::RangeRequest;
 
 use super::candidate::Candidate;
 use super::output::{Output, RowLengths, row_len};
+use super::view::ColdRow;
 use super::{CHUNK_ROWS_MAX, Stop, View};
 use crate::index::{At, Bounds, Entry};
-use crate::model::ids::Revision;
 use crate::model::record::{Record, RecordView};
 use crate::read::response::RowList;
 use crate::state::store::Store;
@@ -134,9 +134,7 @@ impl Walk {
                 });
                 Ok::<_, Stop>(())
             })?;
-            for revision in unknown {
-                lengths.add(key_len(&view.load(revision)?));
-            }
+            view.load_each(&unknown, |_, record| lengths.add(key_len(record)))?;
         }
         Ok(lengths)
     }
@@ -223,22 +221,22 @@ fn append(
 }
 
 /// Encoded length of the version of `entry` at `main`, if there was one. For `keys_only`, the length of an older
-/// version that is not in memory is unknown: returns 0 and adds its revision to `unknown`.
+/// version that is not in memory is unknown: returns 0 and adds it to `unknown`.
 fn length(
     store: &Store,
     entry: &Entry,
     main: i64,
     keys_only: bool,
-    unknown: &mut Vec<Revision>,
+    unknown: &mut Vec<ColdRow>,
 ) -> Option<u64> {
     Some(match entry.at(main) {
         At::Absent => return None,
         At::Newest if keys_only => row_len(entry.view_without_value().encoded_len()),
         At::Newest => row_len(entry.size() as usize),
-        At::Past { revision, .. } if keys_only => match store.fresh(revision) {
+        At::Past { revision, size } if keys_only => match store.fresh(revision) {
             Some(record) => key_len(record),
             None => {
-                unknown.push(revision);
+                unknown.push(ColdRow { revision, record_bytes: size });
                 0
             }
         },

@@ -80,7 +80,7 @@ impl Collector {
         now: i64,
     ) -> Result<RangeResponse, HistoryError> {
         let Some(bytes_left) = self.inline_bytes_left else { return Ok(RangeResponse::default()) };
-        let main = if request.revision > 0 { request.revision } else { now };
+        let main = range::revision_in_txn(request, now);
         let read = match self.copy_range(view, request, main, now, bytes_left) {
             Err(Stop::NotQuick) => self.defer_range(view, request, main, now),
             read => read,

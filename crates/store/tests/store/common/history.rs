@@ -1,12 +1,11 @@
 //! An in-memory `History` backed by a map.
 
 use std::collections::BTreeMap;
-use std::ops::ControlFlow;
 use std::sync::Mutex;
 
-use quorate_store::{Change, History, HistoryError, Record, Revision, RowKind};
+use quorate_store::{Change, EncodedRowVisitor, History, HistoryError, Record, Revision, RowKind};
 
-/// All rows that the store has emitted and not removed.
+/// All rows that the store has emitted and not removed. Those of odd revisions can be read without waiting.
 #[derive(Default)]
 pub struct MemoryHistory(Mutex<BTreeMap<Revision, (RowKind, Record)>>);
 
@@ -40,20 +39,19 @@ impl History for MemoryHistory {
         Ok(row.1.clone())
     }
 
-    fn scan(
+    fn load_without_waiting(&self, revision: Revision) -> Option<Record> {
+        self.load(revision).ok().filter(|_| revision.main % 2 == 1)
+    }
+
+    fn scan_encoded(
         &self,
-        from: i64,
+        first: Revision,
         to: i64,
-        visit: &mut dyn FnMut(Revision, RowKind, Record) -> ControlFlow<()>,
+        visit: &mut EncodedRowVisitor<'_>,
     ) -> Result<(), HistoryError> {
-        for (revision, kind, record) in self.rows() {
-            if revision.main >= from
-                && revision.main <= to
-                && visit(revision, kind, record).is_break()
-            {
-                break;
-            }
-        }
+        let _ = (self.rows().into_iter())
+            .filter(|(revision, ..)| *revision >= first && revision.main <= to)
+            .try_for_each(|(revision, kind, record)| visit(revision, kind, record.as_bytes()));
         Ok(())
     }
 }
