@@ -294,3 +294,23 @@ fn damaged_ambiguous_or_oversized_archive_is_refused() {
         assert!(error.contains(expected) && !place.path("data").exists(), "{expected}: {error}");
     }
 }
+
+#[test]
+fn damage_anywhere_is_reported_as_a_wrong_checksum_and_leaves_nothing() {
+    let place = Fixture::new();
+    let rows: Vec<Pair> = (2..500).map(|main| put(&format!("key {main}"), main, 1, 0)).collect();
+    let sound = place.file(&rows, Some(2));
+    let find = |text: &[u8]| sound.windows(text.len()).position(|it| it == text).unwrap();
+    // A value, which only the checksum covers; a row's name; the compacted revision; the checksum.
+    let compacted = find(b"scheduledCompactRev") + b"scheduledCompactRev".len() + 8;
+    for at in [find(b"value"), find(&key(3, 0)) + 8, compacted, sound.len() - 1] {
+        let mut damaged = sound.clone();
+        damaged[at] ^= 1;
+        fs::write(place.path("backup.db"), damaged).unwrap();
+        let error = place.restore().run().unwrap_err().to_string();
+        assert!(error.contains("--skip-hash-check"), "at {at}: {error}");
+        assert!(!place.path("data").exists(), "at {at}");
+    }
+    fs::write(place.path("backup.db"), sound).unwrap();
+    assert_eq!(place.restored().0.rows, 498);
+}

@@ -2,6 +2,7 @@
 
 pub(crate) mod free_space;
 pub(crate) mod increment;
+pub(crate) mod key_digest;
 pub(crate) mod key_history;
 pub(crate) mod read;
 pub(crate) mod records;

@@ -2,23 +2,23 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::fs::File;
-use std::hash::{BuildHasher, RandomState};
 use std::path::PathBuf;
 
 use store::{LeaseId, RecordView, Role, User};
 
 use crate::format::increment::{AuthState, Frame, Frames};
+use crate::format::key_digest::KeyDigester;
 use crate::format::read::{BackupFile, ReadError, Row};
 use crate::format::v2::V2State;
 
 /// TTL in seconds for a lease that was granted and ended between two backups, so that neither records its TTL.
 pub const UNKNOWN_LEASE_TTL_S: i64 = 60;
 
-/// The target of a point-in-time restore, which may be before or after the end of the full backup.
+/// The target of a point-in-time restore, which may be before or after the end of the full backup. The caller has verified the
+/// checksums of all the backups.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PointInTime {
-    /// A file with the subsequent incremental backups, concatenated; may be empty. The caller has verified their
-    /// checksums.
+    /// A file with the subsequent incremental backups, concatenated; may be empty.
     pub increments: PathBuf,
     /// The last revision that is restored.
     pub revision: i64,
@@ -76,6 +76,16 @@ impl<'a> Source<'a> {
         Ok(rows.take_while(move |row| !row.as_ref().is_ok_and(|row| row.main_revision() > last)))
     }
 
+    /// The length of the files that the rows come from.
+    pub(crate) fn file_bytes(&self) -> Result<u64, ReadError> {
+        let Some((file, point)) = self.increments.as_ref().zip(self.point) else {
+            return Ok(self.file.database_bytes());
+        };
+        let found = file.metadata();
+        let found = found.map_err(|error| ReadError::io("reading", &point.increments, error))?;
+        Ok(self.file.database_bytes() + found.len())
+    }
+
     pub(crate) fn users_and_roles(&self) -> Result<(Vec<User>, Vec<Role>), ReadError> {
         let users: Option<_> = self.auth.users.iter().cloned().map(User::from_message).collect();
         let roles: Option<_> = self.auth.roles.iter().cloned().map(Role::from_message).collect();
@@ -115,18 +125,16 @@ impl<'a> Source<'a> {
     /// Creates the leases that restored keys refer to but the backup does not list, which happens because leases have
     /// no revisions. Those keys would otherwise never expire.
     fn add_missing_leases(&mut self, nearby: &BTreeMap<i64, i64>) -> Result<(), ReadError> {
-        // Identify keys by a 128-bit hash, so that memory use does not depend on key length.
-        let hashers = [RandomState::new(), RandomState::new()];
-        let hash = |key: &[u8]| hashers.each_ref().map(|hasher| hasher.hash_one(key));
+        let digester = KeyDigester::default();
         let mut missing = HashMap::new();
         for row in self.rows()? {
             let Row::Version { record, .. } = row? else { continue };
             let view =
                 RecordView::parse(&record).expect("the record was validated when it was read");
             if view.lease != LeaseId::NONE && !self.leases.contains_key(&view.lease.0) {
-                missing.insert(hash(view.key), view.lease.0);
+                missing.insert(digester.digest(view.key), view.lease.0);
             } else if !missing.is_empty() {
-                missing.remove(&hash(view.key));
+                missing.remove(&digester.digest(view.key));
             }
         }
         for id in missing.into_values() {

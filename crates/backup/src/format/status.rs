@@ -6,8 +6,10 @@ use std::path::Path;
 use serde::Serialize;
 use store::RecordView;
 
+use crate::format::key_digest::KeyDigester;
 use crate::format::read::{BackupFile, ReadError};
 use crate::format::records::parse_revision;
+use crate::support::parallel::both;
 
 /// The bucket whose last key is the newest revision.
 const KEYS: &[u8] = b"key";
@@ -30,7 +32,7 @@ pub struct Status {
 }
 
 impl Status {
-    /// Verifies the file's pages, then reads all of it. As in etcd, the trailing checksum is not verified. An
+    /// Reads the whole file and verifies its pages. As in etcd, the trailing checksum is not verified. An
     /// archive is unpacked into `TMPDIR` first.
     ///
     /// # Errors
@@ -38,57 +40,42 @@ impl Status {
     pub fn of(path: &Path) -> Result<Self, ReadError> {
         let file = BackupFile::open_or_unpack(path, &std::env::temp_dir())?;
         let reader = file.reader();
-        reader.check()?;
-        let mut status = Self {
-            hash: 0,
-            revision: 0,
-            total_key: 0,
-            total_size: reader.database_bytes(),
-            version: file.storage_version()?.unwrap_or_default(),
+        let mut hash = 0;
+        let check = || {
+            reader.check_and_visit(|key, value| {
+                hash = crc32c::crc32c_append(crc32c::crc32c_append(hash, key), value);
+            })
         };
-        let mut live_keys = HashSet::new();
-        for name in reader.names() {
-            let name = name?;
-            status.add(&name);
-            for pair in reader.bucket(&name)?.into_iter().flatten() {
-                let (key, value) = pair?;
-                status.add(&key);
-                status.add(&value);
-                if name == KEYS {
-                    status.revision = replay_row(path, &key, &value, &mut live_keys)?;
-                }
-            }
-        }
-        status.total_key = live_keys.len() as u64;
-        Ok(status)
-    }
-
-    fn add(&mut self, bytes: &[u8]) {
-        self.hash = crc32c::crc32c_append(self.hash, bytes);
+        let (checked, counted) = both(check, || count_keys(&file));
+        checked?;
+        let version = file.storage_version()?.unwrap_or_default();
+        let (revision, total_key) = counted?;
+        Ok(Self { hash, revision, total_key, total_size: reader.database_bytes(), version })
     }
 }
 
-/// Applies a row of the bucket `key` to `live_keys`, and returns the row's main revision.
-fn replay_row(
-    path: &Path,
-    name: &[u8],
-    value: &[u8],
-    live_keys: &mut HashSet<Box<[u8]>>,
-) -> Result<i64, ReadError> {
-    let damaged = || {
-        let what = format!("row {} in bucket \"key\" cannot be decoded", name.escape_ascii());
-        ReadError::content(path, what)
-    };
-    let (revision, is_deletion) = parse_revision(name).ok_or_else(damaged)?;
-    // `snapshot restore --bump-revision` leaves a row without a key.
-    if value.is_empty() {
-        return Ok(revision.main);
+/// Returns the newest main revision that has a row, and the number of keys that exist at it.
+fn count_keys(file: &BackupFile) -> Result<(i64, u64), ReadError> {
+    let (mut newest, digester) = (0, KeyDigester::default());
+    let mut live_keys = HashSet::with_hasher(foldhash::fast::FixedState::default());
+    for pair in file.reader().bucket(KEYS)?.into_iter().flatten() {
+        let (name, value) = pair?;
+        let damaged = || {
+            let what = format!("row {} in bucket \"key\" cannot be decoded", name.escape_ascii());
+            ReadError::content(file.path(), what)
+        };
+        let (revision, is_deletion) = parse_revision(&name).ok_or_else(damaged)?;
+        newest = revision.main;
+        // `snapshot restore --bump-revision` leaves a row without a key.
+        if value.is_empty() {
+            continue;
+        }
+        let key = digester.digest(RecordView::parse(&value).map_err(|_| damaged())?.key);
+        if is_deletion {
+            live_keys.remove(&key);
+        } else {
+            live_keys.insert(key);
+        }
     }
-    let key = RecordView::parse(value).map_err(|_| damaged())?.key;
-    if is_deletion {
-        live_keys.remove(key);
-    } else if !live_keys.contains(key) {
-        live_keys.insert(key.into());
-    }
-    Ok(revision.main)
+    Ok((newest, live_keys.len() as u64))
 }

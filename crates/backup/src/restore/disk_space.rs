@@ -7,8 +7,8 @@ use storage::DatabaseBuilder;
 use crate::format::read::{ReadError, Row};
 use crate::format::source::Source;
 
-/// Upper bound on the size of a Quorate database per byte of etcd's (see the table in the DESIGN.md of `storage`). With
-/// this much free space, the rows need not be counted.
+/// Upper bound on the size of a Quorate database per byte of a backup: the history files have each value once and each key
+/// twice. With this much free space, the rows need not be counted.
 const WORST_RATIO: u64 = 2;
 /// Space reserved for the WAL, which is created at the first start.
 const WAL_RESERVE_BYTES: u64 = 8 << 20;
@@ -30,11 +30,7 @@ pub(crate) fn shortage(
     target: &Path,
     free_bytes: u64,
 ) -> Result<Option<DiskSpaceShortage>, ReadError> {
-    // Incremental backups have no pages around their rows, so that ratio does not hold for them.
-    if source.point.is_none()
-        && free_bytes
-            >= source.file.database_bytes().saturating_mul(WORST_RATIO) + WAL_RESERVE_BYTES
-    {
+    if free_bytes >= source.file_bytes()?.saturating_mul(WORST_RATIO) + WAL_RESERVE_BYTES {
         return Ok(None);
     }
     let mut needed_bytes = WAL_RESERVE_BYTES;

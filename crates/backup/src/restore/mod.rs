@@ -135,12 +135,34 @@ impl Restore {
         }
         let nearest = free_space::database_disk(&self.data_dir);
         let file = BackupFile::open_or_unpack(&self.file, &nearest)?;
-        let mut plan = self.plan(&file, point)?;
-        if !file.has_sum() && point.is_none() {
+        self.restore_file(&owner, &file, point, etcd_wal_dir)
+            .map_err(|error| self.explained(error, &file))
+    }
+
+    /// Damage may be found before the checksum is known. A wrong checksum is then the more useful error.
+    fn explained(&self, error: RestoreError, file: &BackupFile) -> RestoreError {
+        match error {
+            RestoreError::Read(ReadError::ChecksumMismatch { .. }) => error,
+            RestoreError::Read(_) if file.stored_sum().is_some() && !self.skip_hash_check => {
+                file.sum(false).err().map_or(error, RestoreError::Read)
+            }
+            _ => error,
+        }
+    }
+
+    fn restore_file(
+        &self,
+        owner: &Owner,
+        file: &BackupFile,
+        point: Option<&PointInTime>,
+        etcd_wal_dir: Option<&Path>,
+    ) -> Result<Restored, RestoreError> {
+        let mut plan = self.plan(file, point)?;
+        if file.stored_sum().is_none() && point.is_none() {
             plan.add_etcd_files(etcd_wal_dir)?;
         }
         self.check_disk_space(&plan)?;
-        self.run_as(&owner, || self.write(plan, StagedDir::begin(&self.data_dir)?))
+        self.run_as(owner, || self.write(plan, StagedDir::begin(&self.data_dir)?))
     }
 
     fn run_as(
@@ -184,8 +206,12 @@ impl Restore {
         file: &'a BackupFile,
         point: Option<&'a PointInTime>,
     ) -> Result<Plan<'a>, RestoreError> {
-        let origin = self.origin(&file.sum(self.skip_hash_check)?, point);
-        Ok(Plan { source: Source::open(file, point)?, etcd: None, origin, warnings: Vec::new() })
+        let (sum, verifies_sum) = match file.stored_sum() {
+            Some(sum) if !self.skip_hash_check => (sum, point.is_none()),
+            _ => (file.sum(self.skip_hash_check)?, false),
+        };
+        let (source, origin) = (Source::open(file, point)?, self.origin(&sum, point));
+        Ok(Plan { source, etcd: None, origin, warnings: Vec::new(), verifies_sum })
     }
 
     fn check_disk_space(&self, plan: &Plan<'_>) -> Result<(), RestoreError> {

@@ -1,4 +1,4 @@
-//! The verified inputs of a restore: a backup, and for etcd's own database also the WAL next to it.
+//! The inputs of a restore: a backup, and for etcd's own database also the WAL next to it.
 
 use std::fs::File;
 use std::path::Path;
@@ -10,6 +10,7 @@ use crate::format::source::Source;
 use crate::format::v2::V2Gap;
 use crate::restore::error::RestoreError;
 use crate::restore::fill::{FillSummary, InitialState, fill};
+use crate::support::parallel::both;
 
 /// What a restore writes.
 pub(crate) struct Plan<'a> {
@@ -19,6 +20,8 @@ pub(crate) struct Plan<'a> {
     /// Identifies the inputs. Members with different origins get different cluster IDs.
     pub origin: Vec<u8>,
     pub warnings: Vec<String>,
+    /// Whether the backup's checksum still has to be verified, which happens while the rows are written.
+    pub verifies_sum: bool,
 }
 
 impl Plan<'_> {
@@ -77,8 +80,23 @@ impl Plan<'_> {
         }
     }
 
-    /// Creates the database of `staged`.
+    /// Creates the database of `staged`, which must be discarded after an error. A wrong checksum comes before any other error.
     pub fn fill(
+        &self,
+        staged: &StagedDir,
+        initial_state: &InitialState<'_>,
+    ) -> Result<FillSummary, RestoreError> {
+        if !self.verifies_sum {
+            return self.write_database(staged, initial_state);
+        }
+        let file = self.source.file;
+        let (verified, filled) =
+            both(|| file.sum(false), || self.write_database(staged, initial_state));
+        verified?;
+        filled
+    }
+
+    fn write_database(
         &self,
         staged: &StagedDir,
         initial_state: &InitialState<'_>,

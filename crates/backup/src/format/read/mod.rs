@@ -38,7 +38,7 @@ const SECTOR_BYTES: u64 = 512;
 const VERSION_BYTES_MAX: usize = 32;
 
 /// Read buffer size for computing the checksum.
-const BLOCK_BYTES: usize = 1 << 20;
+const BLOCK_BYTES: usize = 256 << 10;
 
 /// SHA-256 of a database.
 pub(crate) type Sum = [u8; SHA256_OUTPUT_LEN];
@@ -144,9 +144,9 @@ impl BackupFile {
         Ok(Self { path, file, reader, database_bytes, sum, is_charm_archive: false, cipher })
     }
 
-    /// Whether a checksum follows the database. Without one, the file is a copy from a data directory.
-    pub(crate) fn has_sum(&self) -> bool {
-        self.sum.is_some()
+    /// The checksum that follows the database, not verified. Without one, the file is a copy from a data directory.
+    pub(crate) fn stored_sum(&self) -> Option<Sum> {
+        self.sum
     }
 
     /// The path that the file was opened with.
@@ -185,15 +185,13 @@ impl BackupFile {
     }
 
     fn digest(&self) -> std::io::Result<Sum> {
-        (&self.file).rewind()?;
-        let mut database = (&self.file).take(self.database_bytes);
         let mut digest = Context::new(&SHA256);
-        let mut block = vec![0; BLOCK_BYTES];
-        loop {
-            let at = self.database_bytes - database.limit();
-            let bytes @ 1.. = database.read(&mut block)? else { break };
-            self.cipher.iter().for_each(|cipher| cipher.apply(at, &mut block[..bytes]));
-            digest.update(&block[..bytes]);
+        let mut buffer = vec![0; BLOCK_BYTES];
+        for at in (0..self.database_bytes).step_by(BLOCK_BYTES) {
+            let block = &mut buffer[..(self.database_bytes - at).min(BLOCK_BYTES as u64) as usize];
+            self.file.read_exact_at(block, at)?;
+            self.cipher.iter().for_each(|cipher| cipher.apply(at, block));
+            digest.update(block);
         }
         Ok(digest.finish().as_ref().try_into().expect("a SHA-256 has 32 bytes"))
     }

@@ -25,6 +25,7 @@ use crate::stores::error::{Error, note};
 use crate::stores::location::scratch::TempBackupFile;
 use crate::stores::repository::codec::Encoder;
 use crate::stores::repository::store::Store;
+use crate::support::parallel::both;
 
 /// What is needed to take one backup.
 pub struct Capture<'a> {
@@ -248,8 +249,9 @@ impl Capture<'_> {
         let mut data = cluster::snapshot(self.session, query, |bytes| self.scratch(bytes)).await?;
         let reading = spawn_blocking(move || {
             let file = data.open_snapshot()?;
-            file.sum(false)?;
-            Ok((data, read(&file)?))
+            let (verified, found) = both(|| file.sum(false), || read(&file));
+            verified?;
+            Ok((data, found?))
         });
         reading.await.map_err(io::Error::other)?
     }

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use aws_lc_rs::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use bolt::Cipher;
-use rustix::fs::{AtFlags, CWD, FallocateFlags, fallocate, linkat};
+use rustix::fs::{Advice, AtFlags, CWD, FallocateFlags, fadvise, fallocate, linkat};
 
 use super::directory::PRIVATE_MODE;
 use super::disk::Headroom;
@@ -67,6 +67,12 @@ impl TempBackupFile {
     pub fn path(&mut self) -> io::Result<PathBuf> {
         self.flush()?;
         Ok(path_of(self.file.get_ref()))
+    }
+
+    /// Makes the kernel begin to write the bytes from `offset` on to the disk. Neither waits nor makes them durable.
+    pub(crate) fn start_write_back(&self, offset: u64) {
+        // This is only advice, and leaves dirty pages in the cache.
+        let _ = fadvise(self.file.get_ref(), offset, None, Advice::DontNeed);
     }
 
     /// Reads the file as a snapshot.

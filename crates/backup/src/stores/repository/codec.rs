@@ -2,9 +2,12 @@
 
 use std::io::{self, BufWriter, PipeWriter, Read, Write};
 use std::path::Path;
+use std::thread;
 
+use rustix::process::{Resource, getrlimit};
 use sha2::{Digest, Sha256};
 use tokio::task::{JoinHandle, spawn_blocking};
+use zstd::zstd_safe::CParameter;
 
 use super::keys::{Identities, Recipients};
 use crate::stores::catalog::encoding::Encoding;
@@ -22,6 +25,12 @@ const WINDOW_LOG: u32 = 22;
 /// Limits the memory that a damaged object can make the decoder allocate to 32 MiB.
 const WINDOW_LOG_MAX: u32 = 25;
 const BLOCK_BYTES: usize = 1 << 20;
+/// Each compressing thread takes one window at a time. With all their buffers and stacks, four need up to 100 MiB.
+const THREADS_MAX: usize = 4;
+/// A process with less memory compresses on one thread. A member's container or its limit for the backup runner may be that small.
+const THREADS_MEMORY_BYTES_MIN: u64 = 1 << 30;
+/// An encoded file is usually kept. Its write-back starts after this many bytes, so that its fsync has little left to do.
+const WRITE_BACK_BYTES: u64 = 8 << 20;
 
 /// The operator's choice of encoding. What is not chosen follows the newest backup of the store.
 #[derive(Clone, Default)]
@@ -43,6 +52,13 @@ pub struct Encoder {
 pub(crate) struct Decoder {
     pub(crate) input: PipeWriter,
     thread: JoinHandle<io::Result<Decoded>>,
+}
+
+/// The file of an encoded backup while it is written, with its checksum so far.
+struct EncodedFile {
+    file: TempBackupFile,
+    sum: Sha256,
+    written_back_bytes: u64,
 }
 
 /// What a [`Decoder`] wrote to its sink.
@@ -127,7 +143,8 @@ impl Encoder {
         }
         (manifest.format, manifest.encoding) = (FORMAT_ENCODED, self.encoding);
         manifest.plain_bytes = Some(data.bytes);
-        let mut encoded = TempBackupFile::leaving(data.headroom, &data.directory, 0)?;
+        let file = TempBackupFile::leaving(data.headroom, &data.directory, 0)?;
+        let mut encoded = EncodedFile { file, sum: Sha256::new(), written_back_bytes: 0 };
         match &self.recipients {
             None => drop(compress(data, &mut encoded)?),
             Some(recipients) => {
@@ -139,8 +156,24 @@ impl Encoder {
                     recipients.seal(&serde_json::to_vec(&state).map_err(io::Error::other)?)?;
             }
         }
-        manifest.sha256 = sha256(&mut encoded)?;
-        Ok(encoded)
+        manifest.sha256 = hex(encoded.sum);
+        Ok(encoded.file)
+    }
+}
+
+impl Write for EncodedFile {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.file.write_all(bytes)?;
+        self.sum.update(bytes);
+        if self.file.bytes - self.written_back_bytes >= WRITE_BACK_BYTES {
+            self.file.start_write_back(self.written_back_bytes);
+            self.written_back_bytes = self.file.bytes;
+        }
+        Ok(bytes.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        self.file.flush()
     }
 }
 
@@ -181,6 +214,10 @@ fn compress<W: Write>(mut data: TempBackupFile, sink: W) -> io::Result<W> {
     let mut encoder = zstd::Encoder::new(sink, ZSTD_LEVEL)?;
     encoder.window_log(WINDOW_LOG)?;
     encoder.include_checksum(true)?;
+    if let threads @ 2.. = compressing_threads() {
+        encoder.multithread(threads as u32)?;
+        encoder.set_parameter(CParameter::JobSize(1 << WINDOW_LOG))?;
+    }
     encoder.set_pledged_src_size(Some(data.bytes))?;
     let bar = progress::bytes(data.bytes);
     data.consume(BLOCK_BYTES, |block| {
@@ -188,6 +225,15 @@ fn compress<W: Write>(mut data: TempBackupFile, sink: W) -> io::Result<W> {
         encoder.write_all(block)
     })?;
     encoder.finish()
+}
+
+fn compressing_threads() -> usize {
+    let available = linux::memory::available_bytes(&|path| std::fs::read_to_string(path));
+    let mut limits = [available, getrlimit(Resource::Data).current].into_iter().flatten();
+    if limits.any(|bytes| bytes < THREADS_MEMORY_BYTES_MIN) {
+        return 1;
+    }
+    thread::available_parallelism().map_or(1, usize::from).min(THREADS_MAX)
 }
 
 /// Writes at most `plain_bytes`. Fails only if `sink` does.
