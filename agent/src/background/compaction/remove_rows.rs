@@ -14,6 +14,9 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(5);
 /// Pause between attempts while a reader pins rows of a compaction.
 const PINNED_RETRY: Duration = Duration::from_millis(100);
 
+/// Hashing a row takes far less time than removing one, so a step of the hash has this many times the rows.
+const HASHED_ROWS_FACTOR: usize = 16;
+
 /// Size and pace of the steps.
 #[derive(Clone, Copy, Debug)]
 pub struct Steps {
@@ -54,7 +57,8 @@ async fn hash(member: &Arc<Member>, upto: i64, steps: Steps) {
     let member = member.clone();
     let hashing = host::task::spawn_blocking(move || {
         let goes_on = || !*member.stop.borrow();
-        member.applied.hashes.make(&member.store, upto, steps.rows_max, steps.pause, goes_on);
+        let rows_max = steps.rows_max.saturating_mul(HASHED_ROWS_FACTOR);
+        member.applied.hashes.make(&member.store, upto, rows_max, steps.pause, goes_on);
     });
     // Fails only when the process is exiting.
     let _ = hashing.await;
