@@ -11,6 +11,7 @@ use crate::{charm, pgo, reference};
 pub(crate) fn run(args: &[String]) -> Result<ExitCode> {
     reference::provide(&[Need::Etcd].into())?;
     let mut build = charm::server_build();
+    build.args(["--bin", "quoratectl"]);
     pgo::use_profile(&mut build);
     must(&mut build)?;
     let compare = ["run", "--profile", "dist", "--locked", "--package", "quorate-benches"];

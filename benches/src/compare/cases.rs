@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use crate::compare::bars::Bar;
+use crate::compare::operations;
 use crate::compare::options::Options;
 use crate::load::{Case, Content, Keyspace, Limit, Order, Workload};
 
@@ -40,7 +41,7 @@ const DISK_OBJECTS: Option<Bar> = Some(Bar::new(0.8, 0.8));
 /// The keys and values that a case works on. Neighbouring cases with the same dataset share their clusters.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Dataset {
-    /// Constant values of [`VALUE_BYTES`].
+    /// Random values of [`VALUE_BYTES`].
     Small,
     /// Random values of this many bytes that are never read, and so are not loaded first.
     Overwritten(usize),
@@ -263,7 +264,7 @@ pub const SPECS: [Spec; 25] = [
 const OTHERS: [&str; 6] = ["footprint", "million", "restart", "put-snapshot", "failover", "audit"];
 
 /// The cases that run only when they are named, because they need much time, much memory or disk space, or root.
-pub const ON_REQUEST: [&str; 12] = [
+const ON_REQUEST: [&str; 12] = [
     "large",
     "soak",
     "restart-cold",
@@ -280,7 +281,12 @@ pub const ON_REQUEST: [&str; 12] = [
 
 /// What `--cases` may name.
 pub fn names() -> impl Iterator<Item = &'static str> {
-    SPECS.iter().map(|spec| spec.name).chain(GROUPS).chain(OTHERS).chain(ON_REQUEST)
+    SPECS.iter().map(|spec| spec.name).chain(GROUPS).chain(OTHERS).chain(on_request())
+}
+
+/// The cases and groups that run only when they are named.
+pub fn on_request() -> impl Iterator<Item = &'static str> {
+    ON_REQUEST.into_iter().chain(operations::names())
 }
 
 /// The case of load with this name.
@@ -310,7 +316,7 @@ impl Dataset {
     fn base(self, options: &Options, endpoints: Vec<String>) -> Workload {
         let long_keys = (options.keys / LONG_KEYS_DIVISOR).max(LONG_KEYS_MIN);
         let (keys, content, value_bytes) = match self {
-            Self::Small => (options.keys, Content::Constant, VALUE_BYTES),
+            Self::Small => (options.keys, Content::Random, VALUE_BYTES),
             Self::Overwritten(bytes) => {
                 ((OVERWRITTEN_BYTES / bytes) as u64, Content::Random, bytes)
             }
@@ -389,7 +395,7 @@ pub fn bulk(endpoints: Vec<String>, keys: u64) -> Workload {
 pub fn bulk_by_size(mut endpoints: Vec<String>, gigabytes: f64, value_bytes: usize) -> Workload {
     endpoints.truncate(1);
     let keys = (gigabytes * 1e9 / value_bytes as f64) as u64;
-    Workload { value_bytes, content: Content::Random, ..bulk(endpoints, keys) }
+    Workload { value_bytes, ..bulk(endpoints, keys) }
 }
 
 /// 100 clients that work on the keys that `loaded` has stored. For [`crate::load::run_during`].
@@ -427,7 +433,7 @@ fn base(endpoints: Vec<String>, keys: u64) -> Workload {
             order: Order::Random,
         },
         value_bytes: VALUE_BYTES,
-        content: Content::Constant,
+        content: Content::Random,
         rate: None,
         credentials: Default::default(),
     }
@@ -477,6 +483,6 @@ mod tests {
         let mut all: Vec<_> = names().collect();
         all.sort_unstable();
         all.dedup();
-        assert_eq!(all.len(), SPECS.len() + GROUPS.len() + OTHERS.len() + ON_REQUEST.len());
+        assert_eq!(all.len(), SPECS.len() + GROUPS.len() + OTHERS.len() + on_request().count());
     }
 }

@@ -79,6 +79,33 @@ impl Cluster {
         Ok((cluster, took))
     }
 
+    /// Starts one empty plain member, each of whose fsyncs takes `sync_delay` longer.
+    ///
+    /// # Errors
+    /// As [`start`](Self::start).
+    pub fn start_on_slow_disk(
+        bench: &Bench,
+        server: &Server,
+        sync_delay: Duration,
+    ) -> Result<Self> {
+        let mut cluster = Self::new(bench, server, 1, Setup::Plain)?;
+        cluster.sync_delay = sync_delay;
+        cluster.start_with(&[], None)
+    }
+
+    /// Starts one empty member in the production set-up, even if `--plain` is given.
+    ///
+    /// # Errors
+    /// As [`start_for_load`](Self::start_for_load).
+    pub fn start_secure(bench: &Bench, server: &Server) -> Result<Self> {
+        Self::new(bench, server, 1, Setup::Production)?.start_with(&[], None)
+    }
+
+    /// The flags with which curl connects as root.
+    pub fn curl_flags(&self) -> Vec<PathBuf> {
+        self.security.as_ref().map(Security::curl_flags).unwrap_or_default()
+    }
+
     /// Starts an empty plain cluster that will hold gigabytes.
     ///
     /// # Errors
@@ -529,7 +556,7 @@ impl Member {
 }
 
 /// Ports that were free a moment ago. All are held until all are known, so they differ.
-fn free_ports(count: usize) -> Result<Vec<u16>> {
+pub fn free_ports(count: usize) -> Result<Vec<u16>> {
     let held =
         (0..count).map(|_| TcpListener::bind("127.0.0.1:0")).collect::<Result<Vec<_>, _>>()?;
     held.iter().map(|listener| Ok(listener.local_addr()?.port())).collect()

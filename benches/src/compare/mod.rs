@@ -25,6 +25,7 @@ mod large;
 mod large_member;
 mod machine;
 mod million;
+mod operations;
 mod options;
 mod outcome;
 mod page;

@@ -70,7 +70,8 @@ pub struct Options {
     /// objects-put, objects-list, objects-mixed, footprint, million, restart, put-snapshot, failover, audit.
     /// Groups: large-values (put-4k to mixed-4k), objects.
     /// Only when named: large, soak, restart-cold, partial-faults, presets, and the group greedy: greedy-idle, greedy-loaded,
-    /// greedy-writers, greedy-large, greedy-lists, greedy-watches.
+    /// greedy-writers, greedy-large, greedy-lists, greedy-watches; and the group operations: old-revisions, short-reads,
+    /// slow-disk, handshakes, gateway, backups.
     #[arg(long, value_delimiter = ',')]
     pub cases: Vec<String>,
     /// Measurement rounds per case and server.
@@ -91,7 +92,7 @@ pub struct Options {
     /// Keys of the case `restart`.
     #[arg(long, default_value_t = 3_000_000)]
     pub restart_keys: u64,
-    /// Gigabytes of values in the cases `large`, `soak` and `restart-cold`. Three members need five times as much disk space.
+    /// Gigabytes of values in the cases `large`, `soak`, `restart-cold` and `backups`. Three members need five times as much disk space.
     #[arg(long, default_value_t = 2.0)]
     pub gigabytes: f64,
     /// Minutes that the case `soak` runs.
@@ -195,7 +196,7 @@ impl Options {
 
     /// Whether the case was asked for.
     pub fn wants(&self, case: &str) -> bool {
-        (self.cases.is_empty() && !cases::ON_REQUEST.contains(&case))
+        (self.cases.is_empty() && !cases::on_request().any(|name| name == case))
             || self.cases.iter().any(|wanted| wanted == case)
     }
 
@@ -305,7 +306,9 @@ mod tests {
     #[test]
     fn ordinary_cases_run_unless_cases_are_named() {
         let all = parse("").unwrap();
-        assert!(cases::names().all(|name| all.wants(name) != cases::ON_REQUEST.contains(&name)));
+        assert!(
+            cases::names().all(|name| all.wants(name) != cases::on_request().any(|it| it == name))
+        );
         assert_eq!((all.members.as_slice(), all.rounds, all.keys), (&[1, 3][..], 5, 100_000));
         let some = parse("--cases put-1,million --members 3").unwrap();
         assert!(some.wants("put-1") && some.wants("million") && !some.wants("get-1"));

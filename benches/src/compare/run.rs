@@ -5,7 +5,7 @@ use anyhow::Result;
 use crate::compare::options::{Bench, Options};
 use crate::compare::outcome::Outcome;
 use crate::compare::{
-    audit, during_snapshot, failover, footprint, greedy, large, large_member, million,
+    audit, during_snapshot, failover, footprint, greedy, large, large_member, million, operations,
     partial_faults, restart, rounds, signals, soak,
 };
 
@@ -29,6 +29,7 @@ pub fn measure(bench: &Bench) -> Result<Outcome> {
         million::run(bench, members, &mut outcome)?;
         during_snapshot::run(bench, members, &mut outcome)?;
         audit::run(bench, members, &mut outcome)?;
+        operations::run(bench, members, &mut outcome)?;
         large::run(bench, members, &mut outcome)?;
         large_member::run(bench, members, &mut outcome)?;
         greedy::run(bench, members, &mut outcome);

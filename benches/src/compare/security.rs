@@ -46,6 +46,7 @@ impl Security {
         let security = Self { directory: directory.to_owned(), password };
         let mut params = CertificateParams::default();
         params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+        params.distinguished_name.push(DnType::CommonName, "benchmark CA");
         params.key_usages = vec![KeyUsagePurpose::KeyCertSign];
         let ca = CertifiedIssuer::self_signed(params, KeyPair::generate()?)?;
         fs::write(directory.join(CA_FILE), ca.pem())?;
@@ -75,6 +76,13 @@ impl Security {
             ]
         };
         ["", "peer-"].into_iter().flat_map(flags).collect()
+    }
+
+    /// The flags with which curl verifies a member and presents root's certificate.
+    pub fn curl_flags(&self) -> Vec<PathBuf> {
+        let (cert, key) = self.cert_and_key(ROOT);
+        let ca = self.directory.join(CA_FILE);
+        vec!["--cacert".into(), ca, "--cert".into(), cert, "--key".into(), key]
     }
 
     /// Root's credentials. They have no token that could expire.

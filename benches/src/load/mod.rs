@@ -14,7 +14,7 @@ pub(crate) mod requests;
 mod run;
 mod shared;
 mod tally;
-mod values;
+pub(crate) mod values;
 mod worker;
 mod workload;
 

@@ -12,8 +12,8 @@ use anyhow::{Context as _, Result, ensure};
 
 use crate::compare::options::Options;
 use crate::compare::outcome::Outcome;
-use crate::compare::run;
 use crate::compare::server::ServerKind;
+use crate::compare::{operations, run};
 
 /// Relative to the root of the repository.
 const PAGE: &str = "docs/design/performance.md";
@@ -27,6 +27,9 @@ const CHART_BLOCK: &str = "chart";
 /// Members in different regions.
 const REGIONS_ROUND_TRIP_MS: u64 = 30;
 
+/// The values that the commands for backups save and restore.
+const RESTORED_GIGABYTES: f64 = 2.0;
+
 /// The measurements behind one table of the page.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Part {
@@ -34,6 +37,7 @@ enum Part {
     Zones,
     Regions,
     Resources,
+    Operations,
     Greedy,
     LargeMember,
     LargeCluster,
@@ -41,11 +45,12 @@ enum Part {
 
 impl Part {
     /// The partial faults come first, because they need the most tools.
-    const ALL: [Self; 7] = [
+    const ALL: [Self; 8] = [
         Self::PartialFaults,
         Self::Zones,
         Self::Regions,
         Self::Resources,
+        Self::Operations,
         Self::Greedy,
         Self::LargeMember,
         Self::LargeCluster,
@@ -58,6 +63,7 @@ impl Part {
             Self::Zones => "zones",
             Self::Regions => "regions",
             Self::Resources => "resources",
+            Self::Operations => "operations",
             Self::Greedy => "greedy",
             Self::LargeMember => "large-member",
             Self::LargeCluster => "large-cluster",
@@ -82,6 +88,11 @@ impl Part {
                 ..with(&["put-1", "put-follower-1", "get-follower-1", "put-100", "get-100"])
             },
             Self::Resources => with(&["footprint", "failover"]),
+            Self::Operations => Options {
+                members: vec![1],
+                gigabytes: RESTORED_GIGABYTES,
+                ..with(&[operations::GROUP])
+            },
             Self::Greedy => {
                 Options { rounds: 1, ..with(&tables::GREEDY_CASES.map(|(name, _)| name)) }
             }
@@ -94,7 +105,7 @@ impl Part {
         match self {
             Self::PartialFaults => tables::partial_faults(outcome),
             Self::Zones | Self::Regions => tables::load(outcome),
-            Self::Resources => tables::resources(outcome),
+            Self::Resources | Self::Operations => tables::resources(outcome),
             Self::Greedy => tables::greedy(outcome),
             Self::LargeMember | Self::LargeCluster => tables::large(outcome),
         }
