@@ -63,3 +63,43 @@
   file: crates/storage/src/backend/writer.rs
   original: appended = self.database.history.last_revision();
   replacement: if !MUTANT { ORIGINAL }
+
+- name: history_accepts_a_revision_twice
+  file: crates/storage/src/history/encoded.rs
+  original: if revision <= last {
+  replacement: if revision < last || (revision == last && !MUTANT) {
+
+- name: history_file_names_are_not_synced
+  file: crates/storage/src/history/directory.rs
+  original: if self.has_unsynced_names {
+  replacement: if self.has_unsynced_names && !MUTANT {
+
+- name: history_is_written_after_a_failed_fsync
+  file: crates/storage/src/history/writer/mod.rs
+  original: self.failure = Some(error.to_string());
+  replacement: if !MUTANT { ORIGINAL }
+
+- name: dropped_history_file_is_removed_under_its_reader
+  file: crates/storage/src/history/directory.rs
+  original: Arc::strong_count(file) == 1
+  replacement: (ORIGINAL || MUTANT)
+
+- name: reader_is_ended_although_the_disk_has_space
+  file: crates/storage/src/history/writer/cleaner.rs
+  original: if mode == CleanerMode::LowSpace && self.end_slowest_reader() {
+  replacement: if (mode == CleanerMode::LowSpace || MUTANT) && self.end_slowest_reader() {
+
+- name: history_block_is_valid_at_any_offset
+  file: crates/storage/src/history/block.rs
+  original: "&offset.to_le_bytes()"
+  replacement: "&(if MUTANT { 0 } else { offset }).to_le_bytes()"
+
+- name: history_block_is_not_verified
+  file: crates/storage/src/history/block.rs
+  original: block[..LENGTH_AT] != checksum_at(&block, number, offset).to_le_bytes()
+  replacement: (ORIGINAL && !MUTANT)
+
+- name: cleaner_waits_until_half_is_dead
+  file: crates/storage/src/history/selection.rs
+  original: dead_bytes * policy.dead_divisor
+  replacement: (if MUTANT { dead_bytes * 2 } else { ORIGINAL })
