@@ -82,7 +82,8 @@ async fn size_reaches_the_quota_at_nospace_for_values_of_any_size() {
         let size = Some(status.db_size.unsigned_abs());
         assert_eq!(sample(&page, "etcd_mvcc_db_total_size_in_bytes"), size);
         assert_eq!(sample(&page, "etcd_mvcc_db_total_size_in_use_in_bytes"), size);
-        assert!(sample(&page, "quorate_database_file_bytes") < size, "the values are compressed");
+        let is_smaller = sample(&page, "quorate_database_file_bytes") < size;
+        assert_eq!(is_smaller, value_bytes > 16, "only long values are compressed");
         member.running.stop().await;
     }
 }

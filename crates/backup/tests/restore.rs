@@ -308,7 +308,7 @@ fn damage_anywhere_is_reported_as_a_wrong_checksum_and_leaves_nothing() {
         damaged[at] ^= 1;
         fs::write(place.path("backup.db"), damaged).unwrap();
         let error = place.restore().run().unwrap_err().to_string();
-        assert!(error.contains("--skip-hash-check"), "at {at}: {error}");
+        assert!(error.contains("but the stored checksum is"), "at {at}: {error}");
         assert!(!place.path("data").exists(), "at {at}");
     }
     fs::write(place.path("backup.db"), sound).unwrap();
