@@ -1,7 +1,7 @@
 //! New TLS connections, and connections through the gateway.
 
 use std::process::{Command, Stdio};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
 
@@ -13,7 +13,7 @@ use crate::compare::server::Server;
 use crate::compare::{cases, client};
 use crate::{load, process};
 
-const CONNECTIONS: usize = 1000;
+const CONNECTIONS: usize = 500;
 
 /// The groups of Go before 1.23 and of OpenSSL before 3.5, in their order.
 const CLASSICAL_GROUPS: &str = "X25519:P-256:P-384";
@@ -21,6 +21,7 @@ const CLASSICAL_GROUPS: &str = "X25519:P-256:P-384";
 const GATEWAY_START_MAX: Duration = Duration::from_secs(20);
 
 /// One request on each of many connections, one after the other. Uses curl, because our own client always offers ML-KEM.
+/// curl is far slower than either server, so their rate is not measured.
 pub fn handshakes(bench: &Bench, server: &Server, note: &mut Note<'_>) -> Result<()> {
     let cluster = Cluster::start_secure(bench, server)?;
     let mut curl = Command::new("curl");
@@ -36,12 +37,11 @@ pub fn handshakes(bench: &Bench, server: &Server, note: &mut Note<'_>) -> Result
     curl.args(["--no-sessionid", "--header", "Connection: close", "--curves", CLASSICAL_GROUPS]);
     curl.args(cluster.curl_flags());
     curl.arg(format!("https://{}/version?[1-{CONNECTIONS}]", cluster.endpoints()?[0]));
-    let (before, started) = (cluster.usage()?, Instant::now());
+    let before = cluster.usage()?;
     let output = curl.output().context("cannot run curl")?;
     ensure!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr).trim_end());
-    note("new connections/s", CONNECTIONS as f64 / started.elapsed().as_secs_f64());
     let cpu = (cluster.usage()? - before).cpu;
-    note("server CPU time of each, µs", cpu.as_secs_f64() * 1e6 / CONNECTIONS as f64);
+    note("server CPU time of a new connection, µs", cpu.as_secs_f64() * 1e6 / CONNECTIONS as f64);
     Ok(())
 }
 
