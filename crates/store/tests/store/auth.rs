@@ -245,6 +245,29 @@ fn deleted_role_is_revoked_from_all_users_and_not_restored_when_recreated() {
 }
 
 #[test]
+fn change_of_a_role_reaches_exactly_its_present_users_also_after_a_restart() {
+    let mut member = enabled();
+    for name in ["other", "revoked", "replaced", "deleted"] {
+        apply_all(&mut member, [user_add(name), grant_role(name, "r")]);
+    }
+    apply_all(&mut member, [role_add("r2"), grant_role("other", "r2"), grant_role("u", "r2")]);
+    apply_all(&mut member, [revoke_role("other", "r2"), revoke_role("revoked", "r")]);
+    apply_all(&mut member, [user_delete("replaced"), user_add("replaced"), user_delete("deleted")]);
+    for mut member in [member.restarted(), member] {
+        apply_all(&mut member, [revoke("r", "k", ""), grant("r", Type::Write, "l", "")]);
+        for (name, has_role) in
+            [("u", true), ("other", true), ("revoked", false), ("replaced", false)]
+        {
+            let user = member.user(name);
+            let mut may_put = |key| member.apply_as(Some(&user), Op::Put(put(key, "v"))).is_ok();
+            assert_eq!((may_put("k"), may_put("l")), (false, has_role), "{name}");
+        }
+        apply_all(&mut member, [role_delete("r")]);
+        assert_eq!(roles_of(&member, "u"), ["r2"]);
+    }
+}
+
+#[test]
 fn a_user_without_password_never_gets_a_hash() {
     let mut member = enabled();
     let hashed_password = PasswordHash("smuggled".into());

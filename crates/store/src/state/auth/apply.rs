@@ -104,7 +104,9 @@ impl Auth {
         if self.enabled && name == ROOT {
             return Err(Error::InvalidAuthMgmt);
         }
-        self.users.remove(name).ok_or(Error::UserNotFound)?;
+        if !self.remove_user(name) {
+            return Err(Error::UserNotFound);
+        }
         changes.push(AuthChange::UserRemoved(name.to_owned()));
         changes.push(AuthChange::TokensRevoked(Some(name.to_owned())));
         self.advance(changes);
@@ -134,15 +136,21 @@ impl Auth {
         role: &str,
         changes: &mut Vec<AuthChange>,
     ) -> Result<(), Error> {
-        let mut user = self.user(name).ok_or(Error::UserNotFound)?.clone();
-        if role != ROOT && !self.roles.contains_key(role) {
-            return Err(Error::RoleNotFound);
-        }
+        let Account { user, rights } = self.users.get_mut(name).ok_or(Error::UserNotFound)?;
+        let granted = match role {
+            ROOT => None,
+            _ => Some(self.roles.get(role).ok_or(Error::RoleNotFound)?),
+        };
         let Err(at) = user.roles.binary_search_by(|known| known.as_str().cmp(role)) else {
             return Ok(());
         };
         user.roles.insert(at, role.to_owned());
-        self.put_user(user, changes);
+        self.grants.insert((role.to_owned(), name.to_owned()));
+        match granted {
+            Some(granted) => rights.add(granted.clone()),
+            None => *rights = EffectivePermissions::of_root(),
+        }
+        changes.push(AuthChange::User(user.clone()));
         self.advance(changes);
         Ok(())
     }
@@ -268,7 +276,7 @@ impl Auth {
     fn put_user(&mut self, user: User, changes: &mut Vec<AuthChange>) {
         let name = user.name.clone();
         changes.push(AuthChange::User(user.clone()));
-        self.users.insert(name.clone(), Account { user, rights: EffectivePermissions::default() });
+        self.insert_user(user);
         self.refresh(&name);
     }
 
@@ -284,11 +292,6 @@ impl Auth {
         self.put_role(role, changes);
         self.users_with(&name).iter().for_each(|user| self.refresh(user));
         self.advance(changes);
-    }
-
-    fn users_with(&self, role: &str) -> Vec<String> {
-        let having = self.users().filter(|user| user.has_role(role));
-        having.map(|user| user.name.clone()).collect()
     }
 }
 

@@ -6,7 +6,7 @@ mod check;
 mod intervals;
 mod rights;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use rights::{EffectivePermissions, SharedRole};
@@ -22,6 +22,8 @@ pub struct Auth {
     revision: u64,
     users: BTreeMap<String, Account>,
     roles: BTreeMap<String, Arc<SharedRole>>,
+    /// The role's and the user's name of each grant, so that a change of a role visits only its own users.
+    grants: BTreeSet<(String, String)>,
 }
 
 /// A user and the permissions of its roles, cached so that a check is one lookup for each role.
@@ -37,6 +39,7 @@ impl Default for Auth {
             revision: FIRST_REVISION,
             users: BTreeMap::new(),
             roles: BTreeMap::new(),
+            grants: BTreeSet::new(),
         }
     }
 }
@@ -77,19 +80,37 @@ impl Auth {
         match change {
             AuthChange::Enabled(enabled) => self.enabled = enabled,
             AuthChange::Revision(revision) => self.revision = revision,
-            AuthChange::User(user) => {
-                let account = Account { rights: EffectivePermissions::default(), user };
-                self.users.insert(account.user.name.clone(), account);
-            }
-            AuthChange::UserRemoved(name) => {
-                self.users.remove(&name);
-            }
+            AuthChange::User(user) => self.insert_user(user),
+            AuthChange::UserRemoved(name) => _ = self.remove_user(&name),
             AuthChange::Role(role) => self.insert_role(role),
             AuthChange::RoleRemoved(name) => {
                 self.roles.remove(&name);
             }
             AuthChange::TokenAssigned { .. } | AuthChange::TokensRevoked(_) => {}
         }
+    }
+
+    /// The caller refreshes the user.
+    fn insert_user(&mut self, user: User) {
+        self.remove_user(&user.name);
+        self.grants.extend(user.roles.iter().map(|role| (role.clone(), user.name.clone())));
+        let account = Account { rights: EffectivePermissions::default(), user };
+        self.users.insert(account.user.name.clone(), account);
+    }
+
+    /// Returns whether the user existed.
+    fn remove_user(&mut self, name: &str) -> bool {
+        let Some(account) = self.users.remove(name) else { return false };
+        for role in account.user.roles {
+            self.grants.remove(&(role, name.to_owned()));
+        }
+        true
+    }
+
+    /// The names of the users who have the role, in order.
+    fn users_with(&self, role: &str) -> Vec<String> {
+        let from_role = self.grants.range((role.to_owned(), String::new())..);
+        from_role.take_while(|(it, _)| it == role).map(|(_, user)| user.clone()).collect()
     }
 
     /// The caller refreshes the role's users.

@@ -61,6 +61,11 @@ impl EffectivePermissions {
         Self { root: false, roles }
     }
 
+    /// Adds a role without looking up the user's other roles again.
+    pub fn add(&mut self, role: Arc<SharedRole>) {
+        self.roles.push(role);
+    }
+
     pub fn is_root(&self) -> bool {
         self.root
     }
