@@ -27,7 +27,7 @@ const GRACE_MS_MAX: u64 = 10_000;
 #[derive(Default)]
 pub struct LeaseChecker {
     pub checkpoint_interval_s: u32,
-    /// By cluster ID: the highest term in which a leader has taken the deadlines over.
+    /// By cluster ID: the highest term in which a member has known a leader.
     newest_terms: BTreeMap<u64, u64>,
 }
 
@@ -68,6 +68,13 @@ impl LeaseChecker {
     ) -> Result<(), String> {
         let now = Observation::of(member);
         let Some(before) = history.last.replace(now) else { return Ok(()) };
+        let leadership = *member.node.leadership().borrow();
+        let newest_term = self.newest_terms.entry(member.node.cluster_id()).or_default();
+        // A leader that is stopping still renews leases, but only its followers can be observed.
+        if leadership.leader.is_some() || leadership.is_self {
+            *newest_term = leadership.term.max(*newest_term);
+        }
+        let is_superseded = leadership.term < *newest_term;
         if !now.has_deadlines || *member.stop.borrow() {
             history.deposed_ticks = 0;
             return Ok(());
@@ -75,7 +82,6 @@ impl LeaseChecker {
         if now.at == before.at {
             return Ok(());
         }
-        let leadership = *member.node.leadership().borrow();
         if !leadership.is_self {
             history.deposed_ticks += 1;
             if history.deposed_ticks > DEPOSED_TICKS_MAX {
@@ -102,11 +108,9 @@ impl LeaseChecker {
             self.check_grace(member, &deadlines)?;
         }
         deadlines.iter().try_for_each(|deadline| check_upper_bound(member, deadline))?;
-        let newest_term = self.newest_terms.entry(member.node.cluster_id()).or_default();
-        if leadership.term < *newest_term {
+        if is_superseded {
             return Ok(());
         }
-        *newest_term = leadership.term;
         deadlines.iter().try_for_each(|deadline| check_promise(member, deadline))
     }
 

@@ -109,8 +109,11 @@ fn start_wrong_disk(
     simulation.inject(Fault::RollBackDisk(id), Duration::MAX);
     start(simulation, id);
     replace_disk(&mut simulation.cluster)?;
-    let stays_out =
-        |server: &Server| has_refused_to_start(server) || server.state() == Some(State::Left);
+    let stays_out = |server: &Server| {
+        has_refused_to_start(server)
+            || server.state() == Some(State::Left)
+            || keeps_own_writes(server)
+    };
     let has_settled = simulation.run_until(REJOINING_MAX, |it| {
         let server = &it.cluster.servers[id];
         let serves_other_cluster = health::serves(server) && server.cluster_id() != running;
@@ -129,6 +132,13 @@ fn start_wrong_disk(
         return Err(format!("{} serves another cluster beside its own", server.label));
     }
     Ok(())
+}
+
+/// A disk from before a restore may have writes that the restored cluster lacks. Its member then waits for the operator's choice.
+fn keeps_own_writes(server: &Server) -> bool {
+    let is_conflict = |wait: &raft::OperatorWait| wait.kind == "diverged";
+    !health::serves(server)
+        && server.inspect(|it| it.waits().list().iter().any(is_conflict)) == Some(true)
 }
 
 /// `quorate admin confirm-move` on a copy that has met its original, which may have stopped since.
