@@ -26,7 +26,7 @@ const CASES: [(&str, &str, Trial); 6] = [
     ("old-revisions", "keys that were written out of order", reads::old_revisions),
     ("short-reads", "32 clients", reads::short_reads),
     ("slow-disk", "gets beside puts, with fsyncs of 100 ms", slow_disk::gets_beside_puts),
-    ("handshakes", "mTLS without post-quantum groups", connections::handshakes),
+    ("handshakes", "clients without post-quantum groups", connections::handshakes),
     ("gateway", "lists of 1,000 keys through the gateway", connections::gateway),
     ("backups", "random values of 4 KiB", backups::all_steps),
 ];
