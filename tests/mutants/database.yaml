@@ -96,7 +96,7 @@
 
 - name: history_block_is_not_verified
   file: crates/storage/src/history/block.rs
-  original: block[..LENGTH_AT] != checksum_at(&block, number, offset).to_le_bytes()
+  original: block[..LENGTH_AT] != checksum_at(block, number, offset).to_le_bytes()
   replacement: (ORIGINAL && !MUTANT)
 
 - name: cleaner_waits_until_half_is_dead

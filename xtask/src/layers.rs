@@ -105,7 +105,7 @@ const STORAGE: &Layers = &[
 
 const STORAGE_HISTORY: &Layers = &[
     (&["error", "options", "catalogue", "block", "rows", "selection"], PeerImports::Forbidden),
-    (&["footer", "index"], PeerImports::Forbidden),
+    (&["footer", "index", "read_ahead"], PeerImports::Forbidden),
     (&["encoded", "file"], PeerImports::Forbidden),
     (&["listed", "file_writer", "directory"], PeerImports::Forbidden),
     (&["reader", "rewrite"], PeerImports::Forbidden),

@@ -73,14 +73,14 @@ pub(super) fn stored_bytes(header: &[u8; HEADER_BYTES]) -> u64 {
 }
 
 /// The payload of a block that was read at `offset` of the file `number`, or the check that it has failed.
-pub(super) fn decode(block: Vec<u8>, number: u64, offset: u64) -> Result<Bytes, &'static str> {
+pub(super) fn decode(block: &Bytes, number: u64, offset: u64) -> Result<Bytes, &'static str> {
     if block.len() < HEADER_BYTES
-        || block[..LENGTH_AT] != checksum_at(&block, number, offset).to_le_bytes()
+        || block[..LENGTH_AT] != checksum_at(block, number, offset).to_le_bytes()
     {
         return Err("a block does not match its checksum");
     }
     let encoding = block[ENCODING_AT];
-    let payload = Bytes::from(block).slice(HEADER_BYTES..);
+    let payload = block.slice(HEADER_BYTES..);
     match encoding {
         PLAIN => Ok(payload),
         ZSTD => match compression::decompress(&payload) {
@@ -107,8 +107,9 @@ mod tests {
             encode(&mut block, true, |buffer| buffer.extend_from_slice(&payload));
             add_checksums(&mut block, 7, 100);
             assert_eq!(block.len() < payload.len(), is_compressed);
-            assert_eq!(decode(block.clone(), 7, 100), Ok(Bytes::from(payload)));
-            assert!(decode(block.clone(), 8, 100).is_err() && decode(block, 7, 101).is_err());
+            let block = Bytes::from(block);
+            assert_eq!(decode(&block, 7, 100), Ok(Bytes::from(payload)));
+            assert!(decode(&block, 8, 100).is_err() && decode(&block, 7, 101).is_err());
         }
     }
 }

@@ -7,7 +7,9 @@ use super::rows::{self, HistoryRow, RECORD_BYTES_MAX};
 use super::{block, footer};
 
 /// Finding a row decodes the headers of its block one by one.
-const BLOCK_ROWS_MAX: usize = 128;
+const BLOCK_ROWS_MAX: usize = 32;
+/// The most bytes of records in a block that is not compressed. More would gain nothing, and slow down each read of one row.
+const SHORT_ROWS_BYTES_MAX: usize = 2 << 10;
 
 /// Consecutive rows, ready to be appended to any file.
 #[derive(Default)]
@@ -43,13 +45,15 @@ impl EncodedRows {
         self.first = rows.peek().map(|(revision, ..)| *revision);
         let (mut block, mut last) = (Vec::new(), Revision::default());
         while self.blocks.len() < bytes_max && rows.peek().is_some() {
-            let mut bytes = 0;
+            let (mut bytes, mut longest) = (0, 0);
             while block.len() < BLOCK_ROWS_MAX
-                && let Some(row) =
-                    rows.next_if(|row| block.is_empty() || bytes + row.2.len() <= block_bytes)
+                && let Some(row) = rows.next_if(|(.., record)| {
+                    let bytes_max = records_bytes_max(longest.max(record.len()), block_bytes);
+                    block.is_empty() || bytes + record.len() <= bytes_max
+                })
             {
                 check_row(row, last)?;
-                (last, bytes) = (row.0, bytes + row.2.len());
+                (last, bytes, longest) = (row.0, bytes + row.2.len(), longest.max(row.2.len()));
                 block.push(row);
             }
             self.add_block(&block)?;
@@ -66,6 +70,15 @@ impl EncodedRows {
         });
         let stored_bytes = (self.blocks.len() - begin) as u64;
         footer::put_entry(stored_bytes, &headers, block, &mut self.entries)
+    }
+}
+
+/// The most bytes of records in a block whose longest record has `longest_bytes`.
+fn records_bytes_max(longest_bytes: usize, block_bytes: usize) -> usize {
+    if block::may_compress(longest_bytes) {
+        block_bytes
+    } else {
+        block_bytes.min(SHORT_ROWS_BYTES_MAX)
     }
 }
 
@@ -97,8 +110,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_blocks_of_long_rows_are_compressed() {
-        for (value_bytes, is_compressed) in [(200, false), (1_000, true)] {
+    fn only_blocks_of_long_rows_are_large_and_compressed() {
+        for (value_bytes, is_compressed, blocks) in [(220, false, 12), (1_000, true, 13)] {
             let value = vec![7; value_bytes];
             let record =
                 Record::encode(&RecordView { key: b"k", value: &value, ..Default::default() });
@@ -106,6 +119,11 @@ mod tests {
                 (1..=100).map(|main| (Revision::new(main, 0), RowKind::Put, record.as_bytes()));
             let encoded = EncodedRows::new(rows, 8 << 10).unwrap();
             assert_eq!(encoded.blocks.len() < 100 * value_bytes, is_compressed);
+            let mut entries = &encoded.entries[..];
+            assert_eq!(
+                std::iter::from_fn(|| footer::FooterEntry::take(&mut entries)).count(),
+                blocks
+            );
         }
     }
 }

@@ -12,6 +12,7 @@ use parking_lot::{Mutex, RwLock};
 use super::block;
 use super::error::{HistoryFilesError, Result};
 use super::index::Index;
+use super::read_ahead::ReadAhead;
 use super::rows::RowBlock;
 
 pub(super) struct RowFile {
@@ -25,6 +26,7 @@ pub(super) struct RowFile {
     disk_bytes: AtomicU64,
     /// The last block of several rows that was read, with its number. Keys that were written together are often read together.
     recent: Mutex<Option<(usize, RowBlock)>>,
+    read_ahead: Mutex<ReadAhead>,
 }
 
 /// Whether a read may wait for the disk.
@@ -46,8 +48,8 @@ impl RowFile {
     /// The index is empty, whatever the file holds.
     pub fn new(number: u64, path: PathBuf, handle: Arc<dyn File>) -> Result<Self> {
         let bytes = handle.len().map_err(|error| HistoryFilesError::io("opening", &path, error))?;
-        let (index, recent) = Default::default();
-        Ok(Self { number, path, index, handle, disk_bytes: bytes.into(), recent })
+        let (index, recent, read_ahead) = Default::default();
+        Ok(Self { number, path, index, handle, disk_bytes: bytes.into(), recent, read_ahead })
     }
 
     pub fn disk_bytes(&self) -> u64 {
@@ -85,17 +87,18 @@ impl RowFile {
         if stored_bytes > range.end - range.start {
             return Err(self.corrupt(range.start, "a block is longer than the catalogue allows"));
         }
-        self.read_block(range.start, stored_bytes, ReadMode::Waiting)
+        let stored = self.read_range(range.start..range.start + stored_bytes, ReadMode::Waiting)?;
+        self.check(&stored, range.start)
     }
 
-    /// The rows of a block of the index.
-    pub fn read_rows(&self, block: usize, mode: ReadMode) -> Result<RowBlock> {
+    /// The rows of a block of the index. The file's first `final_bytes` bytes must never change again.
+    pub fn read_rows(&self, block: usize, final_bytes: u64, mode: ReadMode) -> Result<RowBlock> {
         if let Some((_, rows)) = self.recent.lock().as_ref().filter(|(it, _)| *it == block) {
             return Ok(rows.clone());
         }
         let place = self.index.read().block(block);
-        let rows =
-            self.parse_rows(&self.read_block(place.offset, place.stored_bytes.into(), mode)?)?;
+        let range = place.offset..place.offset + u64::from(place.stored_bytes);
+        let rows = self.parse_rows(&self.read_block(range, final_bytes, mode)?)?;
         if self.index.read().headers(block) != &rows.headers[..] {
             return Err(self.corrupt(place.offset, "a block has other rows than expected"));
         }
@@ -105,12 +108,36 @@ impl RowFile {
         Ok(rows)
     }
 
-    fn read_block(&self, offset: u64, stored_bytes: u64, mode: ReadMode) -> Result<CheckedBlock> {
-        let mut stored = vec![0; stored_bytes as usize];
-        self.read(&mut stored, offset, mode)?;
+    fn read_block(
+        &self,
+        block: Range<u64>,
+        final_bytes: u64,
+        mode: ReadMode,
+    ) -> Result<CheckedBlock> {
+        let (offset, read) = (block.start, |range| self.read_range(range, mode));
+        let stored = match mode {
+            ReadMode::CachedOnly => read(block),
+            ReadMode::Waiting => {
+                // Taken out, so that other readers do not wait for this read.
+                let mut ahead = std::mem::take(&mut *self.read_ahead.lock());
+                let stored = ahead.read(block, final_bytes, read);
+                *self.read_ahead.lock() = ahead;
+                stored
+            }
+        };
+        self.check(&stored?, offset)
+    }
+
+    fn check(&self, stored: &Bytes, offset: u64) -> Result<CheckedBlock> {
         let payload = block::decode(stored, self.number, offset);
         let payload = payload.map_err(|reason| self.corrupt(offset, reason))?;
-        Ok(CheckedBlock { offset, stored_bytes, payload })
+        Ok(CheckedBlock { offset, stored_bytes: stored.len() as u64, payload })
+    }
+
+    fn read_range(&self, range: Range<u64>, mode: ReadMode) -> Result<Bytes> {
+        let mut bytes = vec![0; (range.end - range.start) as usize];
+        self.read(&mut bytes, range.start, mode)?;
+        Ok(bytes.into())
     }
 
     fn read(&self, buffer: &mut [u8], offset: u64, mode: ReadMode) -> Result<()> {

@@ -157,7 +157,7 @@ impl ListedFile {
 
     fn read(&self, block: usize, mode: ReadMode) -> Result<LiveBlock> {
         let place = self.file.index.read().block(block);
-        let rows = self.file.read_rows(block, mode)?;
+        let rows = self.file.read_rows(block, self.entry.rows_bytes, mode)?;
         let dead = self.entry.dead.clone();
         Ok(LiveBlock {
             offset: place.offset,

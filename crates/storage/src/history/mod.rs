@@ -6,7 +6,7 @@
 //! | Modules | Hold |
 //! |---|---|
 //! | `error`, `options`, `catalogue`, `block`, `rows`, `selection` | plain values, encodings, and the cleaner's policy |
-//! | `footer`, `index` | what is known of a file's rows without their values, on disk and in memory |
+//! | `footer`, `index`, `read_ahead` | what is known of a file's rows without their values, on disk and in memory; its next bytes |
 //! | `encoded`, `file` | rows as blocks, before they are in a file; one open file |
 //! | `listed`, `file_writer`, `directory` | reading a file, writing one, and creating and removing them |
 //! | `reader`, `rewrite` | reading all files; copying the live rows of some |
@@ -23,6 +23,7 @@ mod footer;
 mod index;
 mod listed;
 mod options;
+mod read_ahead;
 mod reader;
 mod rewrite;
 mod rows;

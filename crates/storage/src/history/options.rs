@@ -10,7 +10,7 @@ const FILE_DIVISOR: u64 = 16;
 pub struct HistoryOptions {
     /// The directory of the files; created if missing.
     pub directory: PathBuf,
-    /// The most bytes of records in a block of several rows. A read of one row checks and decompresses its whole block.
+    /// The most bytes of records in a block of several rows; fewer if all are short. A read of one row checks and decompresses its whole block.
     pub block_bytes: usize,
     /// The size at which the files of a small store are sealed, bytes; above 0.
     pub file_bytes_min: u64,
