@@ -242,4 +242,17 @@ mod tests {
         file.read_at(&mut read, 0).expect("readable");
         assert_eq!(read, if is_written { &shifted[..4] } else { &[1; 4] });
     }
+
+    #[test]
+    fn fresh_bytes_are_read_without_waiting_unless_the_file_system_cannot() {
+        let directory = tempfile::tempdir().expect("a directory");
+        let path = directory.path().join("file");
+        Disk.create(&path).expect("created").write_at(b"abcdef", 0).expect("written");
+        let mut buffer = [0; 3];
+        match Disk.open_buffered(&path).expect("opened").read_cached_at(&mut buffer, 2) {
+            Ok(count) => assert_eq!(&buffer[..count], b"cde"),
+            // tmpfs, for example.
+            Err(error) => assert_eq!(error.kind(), io::ErrorKind::Unsupported),
+        }
+    }
 }
