@@ -6,6 +6,8 @@ use std::io::{self, ErrorKind, Write};
 use std::os::unix::fs::{OpenOptionsExt, PermissionsExt, fchown};
 use std::path::Path;
 
+use rustix::fs::{Advice, fadvise};
+
 /// Ends the name of the temporary file of [`replace`], which a crash can leave behind.
 pub const TEMPORARY_SUFFIX: &str = ".new";
 
@@ -14,6 +16,26 @@ const SYSTEM_DIRECTORIES: [&str; 4] = ["lost+found", ".snapshot", ".snapshots", 
 
 /// NFS and FUSE rename a file that is deleted while it is open.
 const DELETED_FILE_PREFIXES: [&str; 2] = [".nfs", ".fuse_hidden"];
+
+/// Write-back is started after this many bytes.
+const WRITE_BACK_BYTES: u64 = 8 << 20;
+
+/// Makes the kernel write a growing file to the disk early, so that its final fsync has little left to do.
+#[derive(Debug, Default)]
+pub struct WriteBack {
+    started_bytes: u64,
+}
+
+impl WriteBack {
+    /// Call after each write, with the length of the file. Neither waits nor makes anything durable.
+    pub fn advance(&mut self, file: &File, file_bytes: u64) {
+        if file_bytes - self.started_bytes >= WRITE_BACK_BYTES {
+            // For dirty pages, this advice only starts their write-back.
+            let _ = fadvise(file, self.started_bytes, None, Advice::DontNeed);
+            self.started_bytes = file_bytes;
+        }
+    }
+}
 
 /// Who may access a file that [`replace`] writes. The content is never more widely accessible than the final file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -6,7 +6,7 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
-use rustix::fs::{Advice, fadvise};
+use linux::files::WriteBack;
 use sha2::{Digest, Sha256};
 use tokio::sync::mpsc;
 use tokio::task::{JoinHandle, spawn_blocking};
@@ -21,9 +21,6 @@ const BLOCK_BYTES: u64 = 512;
 
 /// The maximum number of received chunks that wait to be written.
 const WAITING_MAX: usize = 64;
-
-/// Write-back is started after this many bytes, so that the final fsync has little left to do.
-const WRITE_BACK_BYTES: u64 = 8 << 20;
 
 /// Why a [`PartialFile`] cannot be created.
 #[derive(Debug, thiserror::Error)]
@@ -84,16 +81,13 @@ impl PartialFile {
     /// Writes all chunks, verifies the checksum and renames the file. The inner error reports a missing or wrong
     /// checksum.
     fn write(mut self, mut pieces: mpsc::Receiver<Bytes>) -> io::Result<Result<(), ChecksumError>> {
-        let (mut sum, mut bytes, mut begun) = (TrailingChecksum::default(), 0, 0);
+        let (mut sum, mut bytes, mut write_back) =
+            (TrailingChecksum::default(), 0, WriteBack::default());
         while let Some(piece) = pieces.blocking_recv() {
             self.file.write_all(&piece)?;
             sum.add(&piece);
             bytes += piece.len() as u64;
-            if bytes - begun >= WRITE_BACK_BYTES {
-                // For dirty pages, `DontNeed` only starts write-back. Durability comes from the fsync below.
-                let _ = fadvise(&self.file, begun, None, Advice::DontNeed);
-                begun = bytes;
-            }
+            write_back.advance(&self.file, bytes);
         }
         if bytes % BLOCK_BYTES != CHECKSUM_BYTES as u64 {
             return Ok(Err(ChecksumError::Missing { bytes }));

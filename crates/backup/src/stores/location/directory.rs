@@ -1,13 +1,16 @@
-//! Lists and writes the files of a directory store.
+//! Lists, reads and writes the files of a directory store.
 //!
 //! `object_store` omits a file whose `stat` fails. A restore would then take an older backup, and a backup that seems
-//! to have no manifest would be deleted. It also fails on a file system that cannot fsync a directory.
+//! to have no manifest would be deleted. It also fails on a file system that cannot fsync a directory,
+//! and changes threads for every 8 KiB that it reads.
 
 use std::fs::{self, DirEntry, File, Metadata, ReadDir};
 use std::io::{self, Read};
-use std::os::unix::fs::OpenOptionsExt;
+use std::ops::Range;
+use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
+use bytes::Bytes;
 use futures::{Stream, TryFutureExt, TryStreamExt, stream};
 use tokio::task::spawn_blocking;
 
@@ -15,6 +18,8 @@ use tokio::task::spawn_blocking;
 pub(crate) const PRIVATE_MODE: u32 = 0o600;
 /// The entries that one blocking task reads.
 const BATCH_ENTRIES: usize = 1024;
+/// The bytes of a file that one blocking task reads.
+const PIECE_BYTES: u64 = 1 << 20;
 /// Bounds the search for an unused staging name. Each killed writer of an object leaves one file.
 const STAGING_FILES_MAX: u32 = 1000;
 
@@ -74,6 +79,19 @@ pub fn is_file(path: &Path) -> io::Result<bool> {
     Ok(unless_missing(fs::metadata(path))?.is_some_and(|metadata| metadata.is_file()))
 }
 
+/// The bytes of `range` in pieces, up to the end of the file.
+pub fn read_pieces(file: File, range: Range<u64>) -> impl Stream<Item = io::Result<Bytes>> {
+    stream::try_unfold((file, range), async |(file, rest)| {
+        spawn_blocking(move || {
+            let mut piece = vec![0; PIECE_BYTES.min(rest.end - rest.start) as usize];
+            let count = file.read_at(&mut piece, rest.start)?;
+            piece.truncate(count);
+            Ok((count > 0).then(|| (piece.into(), (file, rest.start + count as u64..rest.end))))
+        })
+        .await?
+    })
+}
+
 /// Makes `target` appear whole and durably, by way of a staging file `target#N`. Needs no hard links. Blocks.
 pub fn write_file(target: &Path, mut source: impl Read) -> io::Result<()> {
     let (staged, mut file) = create_staging_file(target)?;
@@ -130,6 +148,18 @@ mod tests {
         assert_eq!(list(place.path().to_owned()).await.unwrap(), names);
         assert!(list(place.path().join("missing")).await.unwrap().is_empty());
         assert!(list(place.path().join("loop")).await.is_err());
+    }
+
+    #[tokio::test]
+    async fn pieces_end_with_the_range_or_with_the_file() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let content = Vec::from_iter((0..2 * PIECE_BYTES + 9).map(|at| (at % 251) as u8));
+        fs::write(&file, &content).unwrap();
+        for (start, end) in [(0, content.len()), (5, content.len() - 1), (7, 7), (3, usize::MAX)] {
+            let pieces = read_pieces(file.reopen().unwrap(), start as u64..end as u64);
+            let read = pieces.try_collect::<Vec<_>>().await.unwrap().concat();
+            assert!(read == content[start..end.min(content.len())], "{start}..{end}");
+        }
     }
 
     #[tokio::test]

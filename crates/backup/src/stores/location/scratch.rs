@@ -9,13 +9,13 @@ use std::sync::Arc;
 
 use aws_lc_rs::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use bolt::Cipher;
-use rustix::fs::{Advice, AtFlags, CWD, FallocateFlags, fadvise, fallocate, linkat};
+use rustix::fs::{AtFlags, CWD, FallocateFlags, fallocate, linkat};
 
 use super::directory::PRIVATE_MODE;
 use super::disk::Headroom;
 use crate::format::read::BackupFile;
 use crate::stores::error::Error;
-use linux::files::sync_directory;
+use linux::files::{WriteBack, sync_directory};
 
 /// The unit of encryption: a database page.
 const CIPHER_BLOCK_BYTES: usize = 4096;
@@ -69,10 +69,9 @@ impl TempBackupFile {
         Ok(path_of(self.file.get_ref()))
     }
 
-    /// Makes the kernel begin to write the bytes from `offset` on to the disk. Neither waits nor makes them durable.
-    pub(crate) fn start_write_back(&self, offset: u64) {
-        // This is only advice, and leaves dirty pages in the cache.
-        let _ = fadvise(self.file.get_ref(), offset, None, Advice::DontNeed);
+    /// For a file that will be synced: lets `write_back` act on what has been written so far.
+    pub(crate) fn advance(&self, write_back: &mut WriteBack) {
+        write_back.advance(self.file.get_ref(), self.bytes);
     }
 
     /// Reads the file as a snapshot.

@@ -4,6 +4,7 @@ use std::io::{self, BufWriter, PipeWriter, Read, Write};
 use std::path::Path;
 use std::thread;
 
+use linux::files::WriteBack;
 use rustix::process::{Resource, getrlimit};
 use sha2::{Digest, Sha256};
 use tokio::task::{JoinHandle, spawn_blocking};
@@ -29,8 +30,6 @@ const BLOCK_BYTES: usize = 1 << 20;
 const THREADS_MAX: usize = 4;
 /// A process with less memory compresses on one thread. A member's container or its limit for the backup runner may be that small.
 const THREADS_MEMORY_BYTES_MIN: u64 = 1 << 30;
-/// An encoded file is usually kept. Its write-back starts after this many bytes, so that its fsync has little left to do.
-const WRITE_BACK_BYTES: u64 = 8 << 20;
 
 /// The operator's choice of encoding. What is not chosen follows the newest backup of the store.
 #[derive(Clone, Default)]
@@ -58,7 +57,8 @@ pub(crate) struct Decoder {
 struct EncodedFile {
     file: TempBackupFile,
     sum: Sha256,
-    written_back_bytes: u64,
+    /// An encoded file is usually kept, and therefore synced.
+    write_back: WriteBack,
 }
 
 /// What a [`Decoder`] wrote to its sink.
@@ -144,7 +144,8 @@ impl Encoder {
         (manifest.format, manifest.encoding) = (FORMAT_ENCODED, self.encoding);
         manifest.plain_bytes = Some(data.bytes);
         let file = TempBackupFile::leaving(data.headroom, &data.directory, 0)?;
-        let mut encoded = EncodedFile { file, sum: Sha256::new(), written_back_bytes: 0 };
+        let mut encoded =
+            EncodedFile { file, sum: Sha256::new(), write_back: WriteBack::default() };
         match &self.recipients {
             None => drop(compress(data, &mut encoded)?),
             Some(recipients) => {
@@ -165,10 +166,7 @@ impl Write for EncodedFile {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         self.file.write_all(bytes)?;
         self.sum.update(bytes);
-        if self.file.bytes - self.written_back_bytes >= WRITE_BACK_BYTES {
-            self.file.start_write_back(self.written_back_bytes);
-            self.written_back_bytes = self.file.bytes;
-        }
+        self.file.advance(&mut self.write_back);
         Ok(bytes.len())
     }
 

@@ -2,9 +2,11 @@
 
 use std::io::{self, Write};
 
-use futures::StreamExt;
+use bytes::Bytes;
+use futures::stream::BoxStream;
+use futures::{StreamExt, TryStreamExt};
 use indicatif::ProgressBar;
-use object_store::GetRange;
+use object_store::{GetRange, GetResult, GetResultPayload};
 use sha2::{Digest, Sha256};
 
 use super::codec::Decoder;
@@ -13,10 +15,14 @@ use crate::stores::catalog::entry::Entry;
 use crate::stores::catalog::manifest::{MANIFEST_BYTES_MAX, Manifest, hex};
 use crate::stores::error::Error;
 use crate::stores::location::bucket::Transient;
+use crate::stores::location::directory;
 use crate::stores::location::scratch::TempBackupFile;
 
 /// How often one download is resumed. Each resumption follows progress.
 const RESUMES_MAX: usize = 1000;
+
+/// What the pipe to a decoder holds. The decoder works on one such part while that part is hashed.
+const PIPE_BYTES: usize = 64 << 10;
 
 /// The size and SHA-256 of a downloaded object.
 struct Received {
@@ -149,7 +155,7 @@ impl Store {
             let range = (start > 0).then_some(GetRange::Offset(start));
             let object = self.get(entry, entry.data_name(), range).await?;
             let mut found = object.meta.size;
-            let mut pieces = object.into_stream();
+            let mut pieces = pieces_of(object);
             while found <= entry.bytes && bytes < found {
                 let piece = match pieces.next().await {
                     None => break,
@@ -165,8 +171,10 @@ impl Store {
                         return Err(self.failed(&error));
                     }
                 };
-                sink.write_all(&piece)?;
-                sum.update(&piece);
+                for part in piece.chunks(PIPE_BYTES) {
+                    sink.write_all(part)?;
+                    sum.update(part);
+                }
                 bytes += piece.len() as u64;
                 found = found.max(bytes);
                 bar.inc(piece.len() as u64);
@@ -191,6 +199,19 @@ impl Received {
             return Ok(manifest);
         };
         Err(Error::Damaged { id: entry.id, reason })
+    }
+}
+
+fn pieces_of(object: GetResult) -> BoxStream<'static, object_store::Result<Bytes>> {
+    match object.payload {
+        GetResultPayload::Stream(pieces) => pieces,
+        GetResultPayload::File(file, path) => {
+            let failed = move |error| {
+                let source = format!("reading {}: {error}", path.display()).into();
+                object_store::Error::Generic { store: "LocalFileSystem", source }
+            };
+            directory::read_pieces(file, object.range).map_err(failed).boxed()
+        }
     }
 }
 
