@@ -66,7 +66,8 @@ fn one(bench: &Bench, server: &Server, note: &mut dyn FnMut(&'static str, f64)) 
     note("failed puts during the compaction", report.errors_total() as f64);
 
     cluster.stop_members()?;
-    note("restart, s", cluster.start_members()?.as_secs_f64());
+    database_file::uncache(&database_file::find(&cluster.directory(endpoint)?)?)?;
+    note("restart from a cold disk, s", cluster.start_members()?.as_secs_f64());
     note("memory, MB", cluster.memory()?.resident_bytes as f64 / MB);
     note("disk, MB", cluster.disk_bytes()? as f64 / MB);
 

@@ -24,6 +24,7 @@ mod greedy;
 mod large;
 mod large_member;
 mod machine;
+mod member;
 mod million;
 mod operations;
 mod options;

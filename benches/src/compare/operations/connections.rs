@@ -6,7 +6,8 @@ use std::time::Duration;
 use anyhow::{Context as _, Result, ensure};
 
 use super::Note;
-use crate::compare::cluster::{Cluster, free_ports};
+use crate::compare::cluster::Cluster;
+use crate::compare::member::free_ports;
 use crate::compare::options::Bench;
 use crate::compare::rounds::load_keys;
 use crate::compare::server::Server;
