@@ -70,9 +70,9 @@ pub struct Summary {
     guards: BTreeMap<String, u64>,
 }
 
-/// The arguments that select a random run.
-pub fn arguments(seed: u64, is_harsh: bool) -> Vec<String> {
-    [format!("--seed={seed}")].into_iter().chain(is_harsh.then(|| "--harsh".to_owned())).collect()
+/// The arguments that select a random run. `kind` is the flag of any but the default kind.
+pub fn arguments(seed: u64, kind: Option<&str>) -> Vec<String> {
+    [format!("--seed={seed}")].into_iter().chain(kind.map(str::to_owned)).collect()
 }
 
 /// Runs this program with the hidden command `run` and these arguments.
@@ -111,7 +111,7 @@ pub fn run_seeds(
     jobs: usize,
     limit: Option<Duration>,
     failures_max: usize,
-    is_harsh: bool,
+    kind: Option<&str>,
 ) -> Result<Summary> {
     let began = Instant::now();
     let state = Mutex::new((seeds, Summary::default(), began));
@@ -123,7 +123,7 @@ pub fn run_seeds(
     };
     let work = || -> Result<()> {
         while let Some(seed) = next() {
-            let args = arguments(seed, is_harsh);
+            let args = arguments(seed, kind);
             let report = run_child(&args)?;
             let (_, summary, shown_at) = &mut *state.lock();
             summary.add(seed, &args.join(" "), report);

@@ -77,7 +77,7 @@ struct Options {
     #[arg(long, value_name = "NAME", conflicts_with_all = ["seeds", "minutes"], value_parser = clap::builder::PossibleValuesParser::new(scenarios::names()))]
     scenario: Option<String>,
     /// Run every scripted scenario.
-    #[arg(long, conflicts_with_all = ["seed", "seeds", "minutes", "scenario", "harsh", "verbose"])]
+    #[arg(long, conflicts_with_all = ["seed", "seeds", "minutes", "scenario", "harsh", "history", "verbose"])]
     all_scenarios: bool,
     /// Print the names of the scenarios.
     #[arg(long, exclusive = true)]
@@ -88,6 +88,9 @@ struct Options {
     /// Make the rare runs the rule: lost quorums, forks, recoveries and restores.
     #[arg(long, conflicts_with = "scenario")]
     harsh: bool,
+    /// Run only the workload of the history files, without a cluster.
+    #[arg(long, conflicts_with_all = ["scenario", "harsh"])]
+    history: bool,
     /// Seeds that run at once [default: one for each core].
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1024))]
     jobs: Option<u16>,
@@ -104,6 +107,13 @@ struct Options {
 
 const SEEDS_DEFAULT: u64 = 200;
 
+impl Options {
+    /// The flag that selects another kind of random run than the default.
+    fn kind(&self) -> Option<&'static str> {
+        self.harsh.then_some("--harsh").or(self.history.then_some("--history"))
+    }
+}
+
 fn main() -> Result<ExitCode> {
     let options = Options::parse();
     let seed = options.seed.unwrap_or_default();
@@ -116,6 +126,7 @@ fn main() -> Result<ExitCode> {
         spin::watch(spin::PERIOD);
         report::run_and_exit(seed, directory, options.verbose, || match &options.scenario {
             Some(name) => scenarios::run(name),
+            None if options.history => history_workload::run().map(|()| simulation::Ending::Healed),
             None if space_run::is_chosen(seed) && !options.harsh => space_run::run(),
             None => random_run::run(options.harsh),
         });
@@ -145,10 +156,10 @@ fn main() -> Result<ExitCode> {
             let order: Box<dyn Iterator<Item = u64> + Send> =
                 if limit.is_some() { Box::new(range) } else { Box::new(range.rev()) };
             let summary =
-                batch::run_seeds(order, jobs, limit, options.failures as usize, options.harsh)?;
+                batch::run_seeds(order, jobs, limit, options.failures as usize, options.kind())?;
             summary.print(began.elapsed());
             // The guards are chosen for the default runs.
-            let has_reached_guards = options.harsh || summary.check_guards();
+            let has_reached_guards = options.kind().is_some() || summary.check_guards();
             summary.failures.is_empty() && has_reached_guards
         }
     };
@@ -156,7 +167,7 @@ fn main() -> Result<ExitCode> {
 }
 
 fn run_one(seed: u64, options: &Options) -> Result<bool> {
-    let mut args = batch::arguments(seed, options.harsh);
+    let mut args = batch::arguments(seed, options.kind());
     args.extend(options.scenario.iter().map(|name| format!("--scenario={name}")));
     let replay = args.join(" ");
     args.extend(options.verbose.then(|| "--verbose".to_owned()));
