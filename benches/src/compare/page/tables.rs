@@ -43,10 +43,15 @@ pub fn setup(zones: &Outcome, given: &Options, commit: &str) -> String {
     let pgo = if given.pgo { "with" } else { "without" };
     let etcd = zones.servers[&ServerKind::Etcd35].replace(" Version:", "");
     let (rounds, seconds, keys) = (given.rounds, given.seconds, cell(Some(given.keys as f64)));
+    let source = if rounds == 1 {
+        "from one round".to_owned()
+    } else {
+        format!("the median of {rounds} rounds")
+    };
     format!(
         "- Quorate at commit {commit}, built {pgo} profile-guided optimisation (PGO), beside {etcd}.\n\
          - Servers and load generator share {} cores ({}). An fdatasync takes {:.2} ms.\n\
-         - A load figure is the median of {rounds} rounds of {seconds} s, on {keys} small keys or a tenth as many objects.\n",
+         - A load figure is {source} of {seconds} s, on {keys} small keys or a tenth as many objects.\n",
         machine.cores,
         machine.processor,
         machine.sync_us / 1e3,
