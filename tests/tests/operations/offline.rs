@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use http::Method;
-use quorate_tests::{Cluster, ClusterConfig, Kind, Server, Tmpfs, WebRequest, fetch, pb};
+use quorate_tests::{Cluster, ClusterConfig, Kind, Server, Tmpfs, WebRequest, fetch, noise, pb};
 use tokio::process::Command;
 
 use super::contents::{Contents, fill, names};
@@ -68,9 +68,9 @@ pub async fn defragmented(ours: Server, server: Server) {
     let mut cluster = Cluster::start(&server, ClusterConfig::of(1).flag("--bcrypt-cost=4")).await;
     let (tool, data) = (Tool::named("etcdutl", &ours, &cluster), data_dir(&cluster));
     let (client, url) = (cluster.client(), cluster.members[0].client_url());
-    put(&client, "stays", "1", 0).await;
-    // Less than a quarter of the database, so the member does not reclaim the space by itself.
-    put(&client, "goes", vec![7; BIG_BYTES / 8], 0).await;
+    // Random values take disk space. So little of it is compacted that the member does not reclaim it by itself.
+    put(&client, "stays", noise(400_000), 0).await;
+    put(&client, "goes", noise(4096), 0).await;
     delete(&client, "goes").await;
     let oldest = fill(&client, &url).await + 1;
     compact(&cluster, oldest).await;
