@@ -118,7 +118,7 @@ impl RowFile {
         let stored = match mode {
             ReadMode::CachedOnly => read(block),
             ReadMode::Waiting => {
-                // Taken out, so that other readers do not wait for this read.
+                // The lock is not held during the read, so that other readers do not wait for the disk.
                 let mut ahead = std::mem::take(&mut *self.read_ahead.lock());
                 let stored = ahead.read(block, final_bytes, read);
                 *self.read_ahead.lock() = ahead;
