@@ -207,7 +207,7 @@ impl Restore {
         point: Option<&'a PointInTime>,
     ) -> Result<Plan<'a>, RestoreError> {
         let (sum, verifies_sum) = match file.stored_sum() {
-            Some(sum) if !self.skip_hash_check => (sum, point.is_none()),
+            Some(sum) if !self.skip_hash_check => (sum, true),
             _ => (file.sum(self.skip_hash_check)?, false),
         };
         let (source, origin) = (Source::open(file, point)?, self.origin(&sum, point));

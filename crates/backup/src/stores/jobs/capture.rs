@@ -272,6 +272,8 @@ impl Captured {
     fn seal(mut self, encoder: &Encoder) -> Result<Self, Error> {
         let Head { entry, manifest, .. } = &mut self.head;
         self.data = encoder.encode(self.data, manifest)?;
+        // Only the first fsync reports a failed write. A later one would pass for a store's outage, and be repeated.
+        self.data.sync()?;
         (entry.encoding, entry.bytes) = (manifest.encoding, self.data.bytes);
         entry.id = manifest::id(entry, &manifest.encode());
         Ok(self)

@@ -154,6 +154,8 @@ impl Download<'_> {
         if let Some(revision) = self.selection.revision.filter(|revision| *revision < compacted) {
             return Err(too_early(catalog, first.line.number, revision, compacted));
         }
+        // Unlike the full backup, these have no checksum that the restore verifies.
+        increments.sync()?;
         Ok(Downloaded { last: *rest.last().unwrap_or(first), full, increments })
     }
 }

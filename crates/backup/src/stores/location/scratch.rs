@@ -69,6 +69,12 @@ impl TempBackupFile {
         Ok(path_of(self.file.get_ref()))
     }
 
+    /// Writes the file to its disk, and so learns of every failed write.
+    pub(crate) fn sync(&mut self) -> io::Result<()> {
+        self.flush()?;
+        self.file.get_ref().sync_data()
+    }
+
     /// For a file that will be synced: lets `write_back` act on what has been written so far.
     pub(crate) fn advance(&self, write_back: &mut WriteBack) {
         write_back.advance(self.file.get_ref(), self.bytes);
