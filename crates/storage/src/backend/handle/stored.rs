@@ -85,6 +85,8 @@ impl Backend {
             let reason = format!("its revision {current} is already above {revision}");
             return Err(BackendError::io("raising the revision of", &path, reason));
         }
+        // The checkpoint of `close` would not report a failed fsync.
+        connection.pragma_update(None, "synchronous", "full").map_err(at)?;
         connection.begin().map_err(at)?;
         schema::set_meta(&connection, schema::META_CURRENT, revision).map_err(at)?;
         schema::set_meta(&connection, schema::META_COMPACTED, revision).map_err(at)?;
