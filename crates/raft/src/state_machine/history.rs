@@ -27,6 +27,16 @@ pub(crate) fn is_client_write(command: &Command) -> bool {
     }
 }
 
+/// The most by which the command raises the change count. The other cluster's count includes the expiries that it has
+/// applied, so a lower figure would hide the writes that follow them.
+fn changes_max(command: &Command) -> u64 {
+    match command.op() {
+        Op::LeaseRevoke(leases) => leases.len() as u64,
+        Op::V2(request) if let Write::Expire(nodes_max) = request.write => nodes_max.into(),
+        _ => is_client_write(command).into(),
+    }
+}
+
 /// Moves `last_write` over the log entries after the applied state, which ends at `end`. Any of their writes may have
 /// been acknowledged. `read` returns the next records from an index on.
 ///
@@ -44,11 +54,12 @@ pub(crate) fn add_unapplied_writes(
         next = last.position.index + 1;
         for entry in records.into_iter().filter_map(|record| decode(record).ok()) {
             let EntryPayload::Normal(command) = &entry.payload else { continue };
-            // The other cluster's count includes the expiries that it has applied.
-            if is_client_write(command) || matches!(command.op(), Op::LeaseRevoke(_) | Op::V2(_)) {
-                let position = Some((entry.log_id.leader_id.term, entry.log_id.index));
-                end = Mark { revision: end.revision + 1, change: end.change + 1, position };
-            }
+            let changes = changes_max(command);
+            end = Mark {
+                revision: end.revision.saturating_add_unsigned(changes),
+                change: end.change + changes,
+                position: Some((entry.log_id.leader_id.term, entry.log_id.index)),
+            };
             if is_client_write(command) {
                 *last_write = end;
             }
@@ -89,5 +100,36 @@ impl MachineState {
     pub(super) fn note_quiet(&self, before: Mark) {
         let after = self.mark();
         self.membership.write().lineage.record.note_quiet(before, after);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use api::etcdserverpb::PutRequest;
+    use store::v2::{Request, UnixNanos};
+    use store::{CommandId, LeaseId, MemberId};
+
+    use super::*;
+    use crate::model::codec::encode_payload;
+
+    #[test]
+    fn write_after_an_entry_with_several_expiries_is_counted_beyond_them() {
+        let leases = Op::LeaseRevoke([1, 2, 3].map(LeaseId).into());
+        let nodes = Op::V2(Request { at: UnixNanos(0), write: Write::Expire(3) });
+        for expiry in [leases, nodes] {
+            let put = Op::Put(PutRequest { key: "k".into(), ..PutRequest::default() });
+            let record = |(index, op)| {
+                let command = Command::new(CommandId { member: MemberId(1), sequence: index }, op);
+                let (kind, payload) = encode_payload(&EntryPayload::Normal(command));
+                LogRecord { position: LogPosition { term: 1, index }, kind, payload }
+            };
+            let log = [(6, expiry), (7, put)].map(record);
+            let read =
+                |next| Ok(log.iter().filter(|it| it.position.index >= next).cloned().collect());
+            let end = Mark { revision: 10, change: 11, position: Some((1, 5)) };
+            let mut last_write = end;
+            add_unapplied_writes(end, read, &mut last_write).expect("the log is readable");
+            assert_eq!(last_write, Mark { revision: 14, change: 15, position: Some((1, 7)) });
+        }
     }
 }
