@@ -38,7 +38,7 @@
   original: "fn has_replaced(&self, name: Name) -> bool {"
   replacement: |-
     ORIGINAL
-    if MUTANT { return self.ancestry.ancestor(name).is_some_and(|it| !it.is_copied); }
+    if MUTANT { return self.ancestry.ancestor(name).is_some_and(|it| it.role != AncestorRole::Original); }
 
 - name: restore_covers_the_writes_of_a_later_term
   file: crates/lineage/src/history.rs

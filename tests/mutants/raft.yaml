@@ -84,7 +84,7 @@
   replacement: |-
     if MUTANT {
         self.reader.log.append(records, Box::new(|_: io::Result<()>| {}));
-        done(Ok(()));
+        (done as Box<dyn FnOnce(io::Result<()>)>)(Ok(()));
     } else { ORIGINAL }
 
 - name: commit_position_may_exceed_the_log
