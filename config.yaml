@@ -126,6 +126,32 @@ options:
       /var/log/quorate-<application>-<number>/audit.log on each unit. The files take up to 1.1 GB,
       and at most a sixteenth of their disk. Set filters with extra-args, such as
       --audit-log-prefixes. A change causes a rolling restart.
+  zones:
+    type: string
+    default: ""
+    description: |
+      Zones of units whose machines have none in Juju, or the wrong one, as in
+      "etcd/2=office etcd/3=far". Every other unit has its machine's availability zone. Action
+      health shows the zones, and warns if the loss of one would end the quorum.
+  leader-zone:
+    type: string
+    default: ""
+    description: |
+      The zone that should have the raft leader. A leader elsewhere hands over to a unit there once
+      that unit has been healthy for ten seconds, and at most once in ten minutes.
+  tiebreaker-zone:
+    type: string
+    default: ""
+    description: |
+      A small third site beside two rooms. A unit there votes and has all data, but it does not stay
+      the leader, slows no writes, and is not among the endpoints that clients get.
+  max-voters:
+    type: int
+    default: 0
+    description: |
+      The number of units that vote, up to 7; 0 means all. Further units are read replicas, which
+      serve every request and never slow the voters. If a voter's unit is removed, a replica takes
+      its place, preferably one in the same zone. A change causes a rolling restart.
   certificate-extra-sans:
     type: string
     default: ""
@@ -138,8 +164,8 @@ options:
     default: none
     description: |
       Whether a new release, from juju refresh, bin-source or resource release, waits for action
-      resume-refresh: none, first (after the first unit) or all (after each unit). The unit with
-      the highest number goes first.
+      resume-refresh: none, first (after the first unit) or all (after each unit). The voter with
+      the highest number goes first, and read replicas go last.
   backup-directory:
     type: string
     default: ""

@@ -22,7 +22,7 @@ groups:
         annotations:
           summary: "{{ $labels.job }} is degraded ({{ $labels.kind }}), so stop no healthy member: quoratectl status names the member and the remedy"
       - alert: ClusterHasWarnings
-        expr: max by (job, kind) (quorate_findings{kind=~"wrong_size|unreachable_learner|impaired_learner|remote_condition|quota_low|history_shortened|backups_stopped|backup_retention|memory_low|certificate|limit|promotable|no_join_proof|open_port|no_backup"}) > 0
+        expr: max by (job, kind) (quorate_findings{kind=~"wrong_size|unreachable_learner|impaired_learner|remote_condition|quota_low|history_shortened|backups_stopped|backup_retention|memory_low|certificate|limit|critical_zone|promotable|no_join_proof|open_port|no_backup"}) > 0
         for: 1h
         labels: { severity: info }
         annotations:

@@ -60,7 +60,12 @@ fn connected(unit: &Unit) -> Result<Quoratectl<'_>, Failure> {
     let mut quoratectl = Quoratectl::new(unit, &facts.config)?;
     let status = status(unit)?;
     let own = status.members.iter().find(|member| Some(&member.id) == status.member_id.as_ref());
-    let url = own.and_then(|member| member.client_urls.first()).ok_or_else(|| {
+    // The member list has no client URL of a tiebreaker.
+    let unpublished = facts.peer.as_ref().and_then(|peer| peer.own.get("client-url"));
+    let url = own.and_then(|member| {
+        member.client_urls.first().or(unpublished.filter(|_| member.is_tiebreaker()))
+    });
+    let url = url.ok_or_else(|| {
         Failure::new("this unit is not a cluster member yet: run the action on another unit")
     })?;
     quoratectl.log_in(&facts, url)?;

@@ -94,13 +94,12 @@ fn advice(status: &AgentStatus, reason: &Reason) -> String {
 
 fn line(status: &AgentStatus, member: &Member) -> String {
     let name = if member.name.is_empty() { "not started yet" } else { &member.name };
-    let role = if member.is_learner {
-        ", learner"
-    } else if Some(&member.id) == status.leader.as_ref() {
-        ", leader"
-    } else {
-        ""
-    };
+    let is_leader = Some(&member.id) == status.leader.as_ref();
+    let role =
+        Some(if is_leader { "leader" } else { member.role() }).filter(|it| *it != "follower");
+    let zone = member.zone.as_ref().map(|zone| format!("zone {zone}"));
+    let about =
+        [Some(name), role, zone.as_deref()].into_iter().flatten().collect::<Vec<_>>().join(", ");
     let verdict = match is_alive(status, member) {
         Some(true) if member.impairments.is_empty() => "is healthy",
         Some(true) => "is impaired",
@@ -108,7 +107,9 @@ fn line(status: &AgentStatus, member: &Member) -> String {
         None => "has unknown health; run the action on the raft leader's unit",
     };
     let urls = member.client_urls.join(",");
-    format!("member {} ({name}{role}) {verdict}: {urls}", member.id)
+    format!("member {} ({about}) {verdict}: {urls}", member.id)
+        .trim_end_matches([':', ' '])
+        .to_owned()
 }
 
 /// The member that returned the status is alive, whatever it knows about the others.

@@ -52,11 +52,7 @@ fn status_with_members(unit: &Unit) -> Result<AgentStatus, Failure> {
 /// Formats a member like `etcdctl member list`, plus its role.
 fn line(member: &Member) -> String {
     let started = if member.name.is_empty() { "unstarted" } else { "started" };
-    let role = match (member.is_learner, member.is_leader) {
-        (true, _) => "learner",
-        (_, true) => "leader",
-        _ => "follower",
-    };
+    let role = member.role();
     let (peers, clients) = (member.peer_urls.join(","), member.client_urls.join(","));
     format!("{}, {started}, {}, {peers}, {clients}, {role}", member.id, member.name)
 }

@@ -2,6 +2,7 @@
 
 use hooks::Unit;
 use hooks::features::release::refresh::{Resumption, obstacles};
+use hooks::model::health::voters;
 use hooks::model::options::Pause;
 use juju::Parameters;
 
@@ -25,8 +26,8 @@ pub(crate) fn pre_refresh_check(unit: &Unit, _parameters: &Parameters) -> Outcom
     }
     let release = facts.stored.running.map(|running| running.release).unwrap_or_default();
     let mut lines = vec![format!("ready for a refresh from release {release}")];
-    if facts.agent.is_some_and(|agent| agent.members.len() < VOTERS_MIN) {
-        lines.push("with fewer than three units, each restart interrupts clients".to_owned());
+    if facts.agent.is_some_and(|agent| voters(&agent).count() < VOTERS_MIN) {
+        lines.push("with fewer than three voters, each restart interrupts clients".to_owned());
     }
     let pause = match facts.pause.map_err(|error| Failure::new(error.to_string()))? {
         Pause::None => "the refresh will not pause; see option pause-after-unit-refresh",

@@ -128,7 +128,7 @@ _quorate() {
 
     case "${cmd}" in
         quorate)
-            opts="-h --name --data-dir --wal-dir --snapshot-count --heartbeat-interval --election-timeout --listen-peer-urls --listen-client-urls --listen-client-http-urls --memory-mlock --quota-backend-bytes --backend-batch-interval --backend-batch-limit --max-txn-ops --max-request-bytes --max-concurrent-streams --grpc-keepalive-min-time --grpc-keepalive-interval --grpc-keepalive-timeout --socket-reuse-port --enable-grpc-gateway --feature-gates --initial-advertise-peer-urls --initial-cluster --initial-cluster-state --initial-cluster-token --advertise-client-urls --discovery --discovery-token --discovery-endpoints --discovery-dial-timeout --discovery-request-timeout --discovery-insecure-skip-tls-verify --discovery-cert --discovery-key --discovery-cacert --discovery-user --discovery-password --discovery-fallback --discovery-proxy --discovery-srv --discovery-srv-name --strict-reconfig-check --pre-vote --auto-compaction-retention --auto-compaction-mode --admin-socket --agent-dead-after --agent-exit-on-refuse --agent-pause --agent-time-scale --audit-log --audit-log-prefixes --audit-log-reads --audit-log-rotation-config-json --audit-log-users --backup-cert-cn --backup-flags --backup-to --bootstrap-policy --client-cert-optional --shed-clients --cluster-size --join-password-file --join-seeds --join-seeds-file --join-without-proof --kubernetes-service-account-dir --kubernetes-statefulset --lease-checkpoint-interval --other-peers-client-urls --quorum-loss-after --quorum-loss-policy --quota-compaction --restore-from --restore-from-optional --restore-file --initial-backup --initial-backup-flags --restore-line --restore-identity-file --restore-instance-credentials --self-healing --value-cache-bytes --witness --metrics --listen-metrics-urls --log-outputs --log-level --log-format --enable-log-rotation --log-rotation-config-json --warning-unary-request-duration --corrupt-check-time --compact-hash-check-time --compaction-batch-limit --compaction-sleep-interval --watch-progress-notify-interval --warning-apply-duration --max-learners --downgrade-check-time --snapshot-catchup-entries --cert-file --key-file --client-cert-auth --client-crl-file --client-cert-allowed-hostname --trusted-ca-file --auto-tls --peer-cert-file --peer-key-file --peer-client-cert-auth --peer-client-cert-file --peer-client-key-file --peer-trusted-ca-file --peer-cert-allowed-cn --peer-cert-allowed-hostname --peer-auto-tls --peer-crl-file --peer-skip-client-san-verification --self-signed-cert-validity --cipher-suites --tls-min-version --tls-max-version --cors --host-whitelist --auth-token --bcrypt-cost --auth-token-ttl --force-new-cluster --config-file --version --help boot check admin recover discovery archive snapshot gateway grpc-proxy"
+            opts="-h --name --data-dir --wal-dir --snapshot-count --heartbeat-interval --election-timeout --listen-peer-urls --listen-client-urls --listen-client-http-urls --memory-mlock --quota-backend-bytes --backend-batch-interval --backend-batch-limit --max-txn-ops --max-request-bytes --max-concurrent-streams --grpc-keepalive-min-time --grpc-keepalive-interval --grpc-keepalive-timeout --socket-reuse-port --enable-grpc-gateway --feature-gates --initial-advertise-peer-urls --initial-cluster --initial-cluster-state --initial-cluster-token --advertise-client-urls --discovery --discovery-token --discovery-endpoints --discovery-dial-timeout --discovery-request-timeout --discovery-insecure-skip-tls-verify --discovery-cert --discovery-key --discovery-cacert --discovery-user --discovery-password --discovery-fallback --discovery-proxy --discovery-srv --discovery-srv-name --strict-reconfig-check --pre-vote --auto-compaction-retention --auto-compaction-mode --admin-socket --agent-dead-after --agent-exit-on-refuse --agent-pause --agent-time-scale --audit-log --audit-log-prefixes --audit-log-reads --audit-log-rotation-config-json --audit-log-users --backup-cert-cn --backup-flags --backup-to --bootstrap-policy --client-cert-optional --shed-clients --cluster-size --join-password-file --join-seeds --join-seeds-file --join-without-proof --kubernetes-service-account-dir --kubernetes-statefulset --lease-checkpoint-interval --leader-priority --max-voters --other-peers-client-urls --quorum-loss-after --quorum-loss-policy --quota-compaction --replica --restore-from --restore-from-optional --restore-file --initial-backup --initial-backup-flags --restore-line --restore-identity-file --restore-instance-credentials --self-healing --value-cache-bytes --witness --zone --metrics --listen-metrics-urls --log-outputs --log-level --log-format --enable-log-rotation --log-rotation-config-json --warning-unary-request-duration --corrupt-check-time --compact-hash-check-time --compaction-batch-limit --compaction-sleep-interval --watch-progress-notify-interval --warning-apply-duration --max-learners --downgrade-check-time --snapshot-catchup-entries --cert-file --key-file --client-cert-auth --client-crl-file --client-cert-allowed-hostname --trusted-ca-file --auto-tls --peer-cert-file --peer-key-file --peer-client-cert-auth --peer-client-cert-file --peer-client-key-file --peer-trusted-ca-file --peer-cert-allowed-cn --peer-cert-allowed-hostname --peer-auto-tls --peer-crl-file --peer-skip-client-san-verification --self-signed-cert-validity --cipher-suites --tls-min-version --tls-max-version --cors --host-whitelist --auth-token --bcrypt-cost --auth-token-ttl --force-new-cluster --config-file --version --help boot check admin recover discovery archive snapshot gateway grpc-proxy"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 1 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -552,6 +552,20 @@ _quorate() {
                     fi
                     return 0
                     ;;
+                --leader-priority)
+                    COMPREPLY=("${cur}")
+                    if [[ "${BASH_VERSINFO[0]}" -ge 4 ]]; then
+                        compopt -o nospace
+                    fi
+                    return 0
+                    ;;
+                --max-voters)
+                    COMPREPLY=("${cur}")
+                    if [[ "${BASH_VERSINFO[0]}" -ge 4 ]]; then
+                        compopt -o nospace
+                    fi
+                    return 0
+                    ;;
                 --other-peers-client-urls)
                     COMPREPLY=("${cur}")
                     if [[ "${BASH_VERSINFO[0]}" -ge 4 ]]; then
@@ -640,6 +654,13 @@ _quorate() {
                     return 0
                     ;;
                 --witness)
+                    COMPREPLY=("${cur}")
+                    if [[ "${BASH_VERSINFO[0]}" -ge 4 ]]; then
+                        compopt -o nospace
+                    fi
+                    return 0
+                    ;;
+                --zone)
                     COMPREPLY=("${cur}")
                     if [[ "${BASH_VERSINFO[0]}" -ge 4 ]]; then
                         compopt -o nospace
@@ -1616,7 +1637,7 @@ _quorate() {
             return 0
             ;;
         quorate__subcmd__boot)
-            opts="-h --name --data-dir --wal-dir --snapshot-count --heartbeat-interval --election-timeout --listen-peer-urls --listen-client-urls --listen-client-http-urls --memory-mlock --quota-backend-bytes --backend-batch-interval --backend-batch-limit --max-txn-ops --max-request-bytes --max-concurrent-streams --grpc-keepalive-min-time --grpc-keepalive-interval --grpc-keepalive-timeout --socket-reuse-port --enable-grpc-gateway --feature-gates --initial-advertise-peer-urls --initial-cluster --initial-cluster-state --initial-cluster-token --advertise-client-urls --discovery --discovery-token --discovery-endpoints --discovery-dial-timeout --discovery-request-timeout --discovery-insecure-skip-tls-verify --discovery-cert --discovery-key --discovery-cacert --discovery-user --discovery-password --discovery-fallback --discovery-proxy --discovery-srv --discovery-srv-name --strict-reconfig-check --pre-vote --auto-compaction-retention --auto-compaction-mode --admin-socket --agent-dead-after --agent-exit-on-refuse --agent-pause --agent-time-scale --audit-log --audit-log-prefixes --audit-log-reads --audit-log-rotation-config-json --audit-log-users --backup-cert-cn --backup-flags --backup-to --bootstrap-policy --client-cert-optional --shed-clients --cluster-size --join-password-file --join-seeds --join-seeds-file --join-without-proof --kubernetes-service-account-dir --kubernetes-statefulset --lease-checkpoint-interval --other-peers-client-urls --quorum-loss-after --quorum-loss-policy --quota-compaction --restore-from --restore-from-optional --restore-file --initial-backup --initial-backup-flags --restore-line --restore-identity-file --restore-instance-credentials --self-healing --value-cache-bytes --witness --metrics --listen-metrics-urls --log-outputs --log-level --log-format --enable-log-rotation --log-rotation-config-json --warning-unary-request-duration --corrupt-check-time --compact-hash-check-time --compaction-batch-limit --compaction-sleep-interval --watch-progress-notify-interval --warning-apply-duration --max-learners --downgrade-check-time --snapshot-catchup-entries --cert-file --key-file --client-cert-auth --client-crl-file --client-cert-allowed-hostname --trusted-ca-file --auto-tls --peer-cert-file --peer-key-file --peer-client-cert-auth --peer-client-cert-file --peer-client-key-file --peer-trusted-ca-file --peer-cert-allowed-cn --peer-cert-allowed-hostname --peer-auto-tls --peer-crl-file --peer-skip-client-san-verification --self-signed-cert-validity --cipher-suites --tls-min-version --tls-max-version --cors --host-whitelist --auth-token --bcrypt-cost --auth-token-ttl --force-new-cluster --config-file --version --help"
+            opts="-h --name --data-dir --wal-dir --snapshot-count --heartbeat-interval --election-timeout --listen-peer-urls --listen-client-urls --listen-client-http-urls --memory-mlock --quota-backend-bytes --backend-batch-interval --backend-batch-limit --max-txn-ops --max-request-bytes --max-concurrent-streams --grpc-keepalive-min-time --grpc-keepalive-interval --grpc-keepalive-timeout --socket-reuse-port --enable-grpc-gateway --feature-gates --initial-advertise-peer-urls --initial-cluster --initial-cluster-state --initial-cluster-token --advertise-client-urls --discovery --discovery-token --discovery-endpoints --discovery-dial-timeout --discovery-request-timeout --discovery-insecure-skip-tls-verify --discovery-cert --discovery-key --discovery-cacert --discovery-user --discovery-password --discovery-fallback --discovery-proxy --discovery-srv --discovery-srv-name --strict-reconfig-check --pre-vote --auto-compaction-retention --auto-compaction-mode --admin-socket --agent-dead-after --agent-exit-on-refuse --agent-pause --agent-time-scale --audit-log --audit-log-prefixes --audit-log-reads --audit-log-rotation-config-json --audit-log-users --backup-cert-cn --backup-flags --backup-to --bootstrap-policy --client-cert-optional --shed-clients --cluster-size --join-password-file --join-seeds --join-seeds-file --join-without-proof --kubernetes-service-account-dir --kubernetes-statefulset --lease-checkpoint-interval --leader-priority --max-voters --other-peers-client-urls --quorum-loss-after --quorum-loss-policy --quota-compaction --replica --restore-from --restore-from-optional --restore-file --initial-backup --initial-backup-flags --restore-line --restore-identity-file --restore-instance-credentials --self-healing --value-cache-bytes --witness --zone --metrics --listen-metrics-urls --log-outputs --log-level --log-format --enable-log-rotation --log-rotation-config-json --warning-unary-request-duration --corrupt-check-time --compact-hash-check-time --compaction-batch-limit --compaction-sleep-interval --watch-progress-notify-interval --warning-apply-duration --max-learners --downgrade-check-time --snapshot-catchup-entries --cert-file --key-file --client-cert-auth --client-crl-file --client-cert-allowed-hostname --trusted-ca-file --auto-tls --peer-cert-file --peer-key-file --peer-client-cert-auth --peer-client-cert-file --peer-client-key-file --peer-trusted-ca-file --peer-cert-allowed-cn --peer-cert-allowed-hostname --peer-auto-tls --peer-crl-file --peer-skip-client-san-verification --self-signed-cert-validity --cipher-suites --tls-min-version --tls-max-version --cors --host-whitelist --auth-token --bcrypt-cost --auth-token-ttl --force-new-cluster --config-file --version --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -2040,6 +2061,20 @@ _quorate() {
                     fi
                     return 0
                     ;;
+                --leader-priority)
+                    COMPREPLY=("${cur}")
+                    if [[ "${BASH_VERSINFO[0]}" -ge 4 ]]; then
+                        compopt -o nospace
+                    fi
+                    return 0
+                    ;;
+                --max-voters)
+                    COMPREPLY=("${cur}")
+                    if [[ "${BASH_VERSINFO[0]}" -ge 4 ]]; then
+                        compopt -o nospace
+                    fi
+                    return 0
+                    ;;
                 --other-peers-client-urls)
                     COMPREPLY=("${cur}")
                     if [[ "${BASH_VERSINFO[0]}" -ge 4 ]]; then
@@ -2128,6 +2163,13 @@ _quorate() {
                     return 0
                     ;;
                 --witness)
+                    COMPREPLY=("${cur}")
+                    if [[ "${BASH_VERSINFO[0]}" -ge 4 ]]; then
+                        compopt -o nospace
+                    fi
+                    return 0
+                    ;;
+                --zone)
                     COMPREPLY=("${cur}")
                     if [[ "${BASH_VERSINFO[0]}" -ge 4 ]]; then
                         compopt -o nospace
@@ -2488,7 +2530,7 @@ _quorate() {
             return 0
             ;;
         quorate__subcmd__check)
-            opts="-h --name --data-dir --wal-dir --snapshot-count --heartbeat-interval --election-timeout --listen-peer-urls --listen-client-urls --listen-client-http-urls --memory-mlock --quota-backend-bytes --backend-batch-interval --backend-batch-limit --max-txn-ops --max-request-bytes --max-concurrent-streams --grpc-keepalive-min-time --grpc-keepalive-interval --grpc-keepalive-timeout --socket-reuse-port --enable-grpc-gateway --feature-gates --initial-advertise-peer-urls --initial-cluster --initial-cluster-state --initial-cluster-token --advertise-client-urls --discovery --discovery-token --discovery-endpoints --discovery-dial-timeout --discovery-request-timeout --discovery-insecure-skip-tls-verify --discovery-cert --discovery-key --discovery-cacert --discovery-user --discovery-password --discovery-fallback --discovery-proxy --discovery-srv --discovery-srv-name --strict-reconfig-check --pre-vote --auto-compaction-retention --auto-compaction-mode --admin-socket --agent-dead-after --agent-exit-on-refuse --agent-pause --agent-time-scale --audit-log --audit-log-prefixes --audit-log-reads --audit-log-rotation-config-json --audit-log-users --backup-cert-cn --backup-flags --backup-to --bootstrap-policy --client-cert-optional --shed-clients --cluster-size --join-password-file --join-seeds --join-seeds-file --join-without-proof --kubernetes-service-account-dir --kubernetes-statefulset --lease-checkpoint-interval --other-peers-client-urls --quorum-loss-after --quorum-loss-policy --quota-compaction --restore-from --restore-from-optional --restore-file --initial-backup --initial-backup-flags --restore-line --restore-identity-file --restore-instance-credentials --self-healing --value-cache-bytes --witness --metrics --listen-metrics-urls --log-outputs --log-level --log-format --enable-log-rotation --log-rotation-config-json --warning-unary-request-duration --corrupt-check-time --compact-hash-check-time --compaction-batch-limit --compaction-sleep-interval --watch-progress-notify-interval --warning-apply-duration --max-learners --downgrade-check-time --snapshot-catchup-entries --cert-file --key-file --client-cert-auth --client-crl-file --client-cert-allowed-hostname --trusted-ca-file --auto-tls --peer-cert-file --peer-key-file --peer-client-cert-auth --peer-client-cert-file --peer-client-key-file --peer-trusted-ca-file --peer-cert-allowed-cn --peer-cert-allowed-hostname --peer-auto-tls --peer-crl-file --peer-skip-client-san-verification --self-signed-cert-validity --cipher-suites --tls-min-version --tls-max-version --cors --host-whitelist --auth-token --bcrypt-cost --auth-token-ttl --force-new-cluster --config-file --version --help"
+            opts="-h --name --data-dir --wal-dir --snapshot-count --heartbeat-interval --election-timeout --listen-peer-urls --listen-client-urls --listen-client-http-urls --memory-mlock --quota-backend-bytes --backend-batch-interval --backend-batch-limit --max-txn-ops --max-request-bytes --max-concurrent-streams --grpc-keepalive-min-time --grpc-keepalive-interval --grpc-keepalive-timeout --socket-reuse-port --enable-grpc-gateway --feature-gates --initial-advertise-peer-urls --initial-cluster --initial-cluster-state --initial-cluster-token --advertise-client-urls --discovery --discovery-token --discovery-endpoints --discovery-dial-timeout --discovery-request-timeout --discovery-insecure-skip-tls-verify --discovery-cert --discovery-key --discovery-cacert --discovery-user --discovery-password --discovery-fallback --discovery-proxy --discovery-srv --discovery-srv-name --strict-reconfig-check --pre-vote --auto-compaction-retention --auto-compaction-mode --admin-socket --agent-dead-after --agent-exit-on-refuse --agent-pause --agent-time-scale --audit-log --audit-log-prefixes --audit-log-reads --audit-log-rotation-config-json --audit-log-users --backup-cert-cn --backup-flags --backup-to --bootstrap-policy --client-cert-optional --shed-clients --cluster-size --join-password-file --join-seeds --join-seeds-file --join-without-proof --kubernetes-service-account-dir --kubernetes-statefulset --lease-checkpoint-interval --leader-priority --max-voters --other-peers-client-urls --quorum-loss-after --quorum-loss-policy --quota-compaction --replica --restore-from --restore-from-optional --restore-file --initial-backup --initial-backup-flags --restore-line --restore-identity-file --restore-instance-credentials --self-healing --value-cache-bytes --witness --zone --metrics --listen-metrics-urls --log-outputs --log-level --log-format --enable-log-rotation --log-rotation-config-json --warning-unary-request-duration --corrupt-check-time --compact-hash-check-time --compaction-batch-limit --compaction-sleep-interval --watch-progress-notify-interval --warning-apply-duration --max-learners --downgrade-check-time --snapshot-catchup-entries --cert-file --key-file --client-cert-auth --client-crl-file --client-cert-allowed-hostname --trusted-ca-file --auto-tls --peer-cert-file --peer-key-file --peer-client-cert-auth --peer-client-cert-file --peer-client-key-file --peer-trusted-ca-file --peer-cert-allowed-cn --peer-cert-allowed-hostname --peer-auto-tls --peer-crl-file --peer-skip-client-san-verification --self-signed-cert-validity --cipher-suites --tls-min-version --tls-max-version --cors --host-whitelist --auth-token --bcrypt-cost --auth-token-ttl --force-new-cluster --config-file --version --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -2912,6 +2954,20 @@ _quorate() {
                     fi
                     return 0
                     ;;
+                --leader-priority)
+                    COMPREPLY=("${cur}")
+                    if [[ "${BASH_VERSINFO[0]}" -ge 4 ]]; then
+                        compopt -o nospace
+                    fi
+                    return 0
+                    ;;
+                --max-voters)
+                    COMPREPLY=("${cur}")
+                    if [[ "${BASH_VERSINFO[0]}" -ge 4 ]]; then
+                        compopt -o nospace
+                    fi
+                    return 0
+                    ;;
                 --other-peers-client-urls)
                     COMPREPLY=("${cur}")
                     if [[ "${BASH_VERSINFO[0]}" -ge 4 ]]; then
@@ -3000,6 +3056,13 @@ _quorate() {
                     return 0
                     ;;
                 --witness)
+                    COMPREPLY=("${cur}")
+                    if [[ "${BASH_VERSINFO[0]}" -ge 4 ]]; then
+                        compopt -o nospace
+                    fi
+                    return 0
+                    ;;
+                --zone)
                     COMPREPLY=("${cur}")
                     if [[ "${BASH_VERSINFO[0]}" -ge 4 ]]; then
                         compopt -o nospace
@@ -3360,7 +3423,7 @@ _quorate() {
             return 0
             ;;
         quorate__subcmd__discovery)
-            opts="-h --name --data-dir --wal-dir --snapshot-count --heartbeat-interval --election-timeout --listen-peer-urls --listen-client-urls --listen-client-http-urls --memory-mlock --quota-backend-bytes --backend-batch-interval --backend-batch-limit --max-txn-ops --max-request-bytes --max-concurrent-streams --grpc-keepalive-min-time --grpc-keepalive-interval --grpc-keepalive-timeout --socket-reuse-port --enable-grpc-gateway --feature-gates --initial-advertise-peer-urls --initial-cluster --initial-cluster-state --initial-cluster-token --advertise-client-urls --discovery --discovery-token --discovery-endpoints --discovery-dial-timeout --discovery-request-timeout --discovery-insecure-skip-tls-verify --discovery-cert --discovery-key --discovery-cacert --discovery-user --discovery-password --discovery-fallback --discovery-proxy --discovery-srv --discovery-srv-name --strict-reconfig-check --pre-vote --auto-compaction-retention --auto-compaction-mode --admin-socket --agent-dead-after --agent-exit-on-refuse --agent-pause --agent-time-scale --audit-log --audit-log-prefixes --audit-log-reads --audit-log-rotation-config-json --audit-log-users --backup-cert-cn --backup-flags --backup-to --bootstrap-policy --client-cert-optional --shed-clients --cluster-size --join-password-file --join-seeds --join-seeds-file --join-without-proof --kubernetes-service-account-dir --kubernetes-statefulset --lease-checkpoint-interval --other-peers-client-urls --quorum-loss-after --quorum-loss-policy --quota-compaction --restore-from --restore-from-optional --restore-file --initial-backup --initial-backup-flags --restore-line --restore-identity-file --restore-instance-credentials --self-healing --value-cache-bytes --witness --metrics --listen-metrics-urls --log-outputs --log-level --log-format --enable-log-rotation --log-rotation-config-json --warning-unary-request-duration --corrupt-check-time --compact-hash-check-time --compaction-batch-limit --compaction-sleep-interval --watch-progress-notify-interval --warning-apply-duration --max-learners --downgrade-check-time --snapshot-catchup-entries --cert-file --key-file --client-cert-auth --client-crl-file --client-cert-allowed-hostname --trusted-ca-file --auto-tls --peer-cert-file --peer-key-file --peer-client-cert-auth --peer-client-cert-file --peer-client-key-file --peer-trusted-ca-file --peer-cert-allowed-cn --peer-cert-allowed-hostname --peer-auto-tls --peer-crl-file --peer-skip-client-san-verification --self-signed-cert-validity --cipher-suites --tls-min-version --tls-max-version --cors --host-whitelist --auth-token --bcrypt-cost --auth-token-ttl --force-new-cluster --config-file --version --help"
+            opts="-h --name --data-dir --wal-dir --snapshot-count --heartbeat-interval --election-timeout --listen-peer-urls --listen-client-urls --listen-client-http-urls --memory-mlock --quota-backend-bytes --backend-batch-interval --backend-batch-limit --max-txn-ops --max-request-bytes --max-concurrent-streams --grpc-keepalive-min-time --grpc-keepalive-interval --grpc-keepalive-timeout --socket-reuse-port --enable-grpc-gateway --feature-gates --initial-advertise-peer-urls --initial-cluster --initial-cluster-state --initial-cluster-token --advertise-client-urls --discovery --discovery-token --discovery-endpoints --discovery-dial-timeout --discovery-request-timeout --discovery-insecure-skip-tls-verify --discovery-cert --discovery-key --discovery-cacert --discovery-user --discovery-password --discovery-fallback --discovery-proxy --discovery-srv --discovery-srv-name --strict-reconfig-check --pre-vote --auto-compaction-retention --auto-compaction-mode --admin-socket --agent-dead-after --agent-exit-on-refuse --agent-pause --agent-time-scale --audit-log --audit-log-prefixes --audit-log-reads --audit-log-rotation-config-json --audit-log-users --backup-cert-cn --backup-flags --backup-to --bootstrap-policy --client-cert-optional --shed-clients --cluster-size --join-password-file --join-seeds --join-seeds-file --join-without-proof --kubernetes-service-account-dir --kubernetes-statefulset --lease-checkpoint-interval --leader-priority --max-voters --other-peers-client-urls --quorum-loss-after --quorum-loss-policy --quota-compaction --replica --restore-from --restore-from-optional --restore-file --initial-backup --initial-backup-flags --restore-line --restore-identity-file --restore-instance-credentials --self-healing --value-cache-bytes --witness --zone --metrics --listen-metrics-urls --log-outputs --log-level --log-format --enable-log-rotation --log-rotation-config-json --warning-unary-request-duration --corrupt-check-time --compact-hash-check-time --compaction-batch-limit --compaction-sleep-interval --watch-progress-notify-interval --warning-apply-duration --max-learners --downgrade-check-time --snapshot-catchup-entries --cert-file --key-file --client-cert-auth --client-crl-file --client-cert-allowed-hostname --trusted-ca-file --auto-tls --peer-cert-file --peer-key-file --peer-client-cert-auth --peer-client-cert-file --peer-client-key-file --peer-trusted-ca-file --peer-cert-allowed-cn --peer-cert-allowed-hostname --peer-auto-tls --peer-crl-file --peer-skip-client-san-verification --self-signed-cert-validity --cipher-suites --tls-min-version --tls-max-version --cors --host-whitelist --auth-token --bcrypt-cost --auth-token-ttl --force-new-cluster --config-file --version --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -3784,6 +3847,20 @@ _quorate() {
                     fi
                     return 0
                     ;;
+                --leader-priority)
+                    COMPREPLY=("${cur}")
+                    if [[ "${BASH_VERSINFO[0]}" -ge 4 ]]; then
+                        compopt -o nospace
+                    fi
+                    return 0
+                    ;;
+                --max-voters)
+                    COMPREPLY=("${cur}")
+                    if [[ "${BASH_VERSINFO[0]}" -ge 4 ]]; then
+                        compopt -o nospace
+                    fi
+                    return 0
+                    ;;
                 --other-peers-client-urls)
                     COMPREPLY=("${cur}")
                     if [[ "${BASH_VERSINFO[0]}" -ge 4 ]]; then
@@ -3872,6 +3949,13 @@ _quorate() {
                     return 0
                     ;;
                 --witness)
+                    COMPREPLY=("${cur}")
+                    if [[ "${BASH_VERSINFO[0]}" -ge 4 ]]; then
+                        compopt -o nospace
+                    fi
+                    return 0
+                    ;;
+                --zone)
                     COMPREPLY=("${cur}")
                     if [[ "${BASH_VERSINFO[0]}" -ge 4 ]]; then
                         compopt -o nospace
@@ -4472,7 +4556,7 @@ _quorate() {
             return 0
             ;;
         quorate__subcmd__recover)
-            opts="-y -h --yes --dry-run --endpoints --bump-revision --name --data-dir --wal-dir --snapshot-count --heartbeat-interval --election-timeout --listen-peer-urls --listen-client-urls --listen-client-http-urls --memory-mlock --quota-backend-bytes --backend-batch-interval --backend-batch-limit --max-txn-ops --max-request-bytes --max-concurrent-streams --grpc-keepalive-min-time --grpc-keepalive-interval --grpc-keepalive-timeout --socket-reuse-port --enable-grpc-gateway --feature-gates --initial-advertise-peer-urls --initial-cluster --initial-cluster-state --initial-cluster-token --advertise-client-urls --discovery --discovery-token --discovery-endpoints --discovery-dial-timeout --discovery-request-timeout --discovery-insecure-skip-tls-verify --discovery-cert --discovery-key --discovery-cacert --discovery-user --discovery-password --discovery-fallback --discovery-proxy --discovery-srv --discovery-srv-name --strict-reconfig-check --pre-vote --auto-compaction-retention --auto-compaction-mode --admin-socket --agent-dead-after --agent-exit-on-refuse --agent-pause --agent-time-scale --audit-log --audit-log-prefixes --audit-log-reads --audit-log-rotation-config-json --audit-log-users --backup-cert-cn --backup-flags --backup-to --bootstrap-policy --client-cert-optional --shed-clients --cluster-size --join-password-file --join-seeds --join-seeds-file --join-without-proof --kubernetes-service-account-dir --kubernetes-statefulset --lease-checkpoint-interval --other-peers-client-urls --quorum-loss-after --quorum-loss-policy --quota-compaction --restore-from --restore-from-optional --restore-file --initial-backup --initial-backup-flags --restore-line --restore-identity-file --restore-instance-credentials --self-healing --value-cache-bytes --witness --metrics --listen-metrics-urls --log-outputs --log-level --log-format --enable-log-rotation --log-rotation-config-json --warning-unary-request-duration --corrupt-check-time --compact-hash-check-time --compaction-batch-limit --compaction-sleep-interval --watch-progress-notify-interval --warning-apply-duration --max-learners --downgrade-check-time --snapshot-catchup-entries --cert-file --key-file --client-cert-auth --client-crl-file --client-cert-allowed-hostname --trusted-ca-file --auto-tls --peer-cert-file --peer-key-file --peer-client-cert-auth --peer-client-cert-file --peer-client-key-file --peer-trusted-ca-file --peer-cert-allowed-cn --peer-cert-allowed-hostname --peer-auto-tls --peer-crl-file --peer-skip-client-san-verification --self-signed-cert-validity --cipher-suites --tls-min-version --tls-max-version --cors --host-whitelist --auth-token --bcrypt-cost --auth-token-ttl --force-new-cluster --config-file --version --help"
+            opts="-y -h --yes --dry-run --endpoints --bump-revision --name --data-dir --wal-dir --snapshot-count --heartbeat-interval --election-timeout --listen-peer-urls --listen-client-urls --listen-client-http-urls --memory-mlock --quota-backend-bytes --backend-batch-interval --backend-batch-limit --max-txn-ops --max-request-bytes --max-concurrent-streams --grpc-keepalive-min-time --grpc-keepalive-interval --grpc-keepalive-timeout --socket-reuse-port --enable-grpc-gateway --feature-gates --initial-advertise-peer-urls --initial-cluster --initial-cluster-state --initial-cluster-token --advertise-client-urls --discovery --discovery-token --discovery-endpoints --discovery-dial-timeout --discovery-request-timeout --discovery-insecure-skip-tls-verify --discovery-cert --discovery-key --discovery-cacert --discovery-user --discovery-password --discovery-fallback --discovery-proxy --discovery-srv --discovery-srv-name --strict-reconfig-check --pre-vote --auto-compaction-retention --auto-compaction-mode --admin-socket --agent-dead-after --agent-exit-on-refuse --agent-pause --agent-time-scale --audit-log --audit-log-prefixes --audit-log-reads --audit-log-rotation-config-json --audit-log-users --backup-cert-cn --backup-flags --backup-to --bootstrap-policy --client-cert-optional --shed-clients --cluster-size --join-password-file --join-seeds --join-seeds-file --join-without-proof --kubernetes-service-account-dir --kubernetes-statefulset --lease-checkpoint-interval --leader-priority --max-voters --other-peers-client-urls --quorum-loss-after --quorum-loss-policy --quota-compaction --replica --restore-from --restore-from-optional --restore-file --initial-backup --initial-backup-flags --restore-line --restore-identity-file --restore-instance-credentials --self-healing --value-cache-bytes --witness --zone --metrics --listen-metrics-urls --log-outputs --log-level --log-format --enable-log-rotation --log-rotation-config-json --warning-unary-request-duration --corrupt-check-time --compact-hash-check-time --compaction-batch-limit --compaction-sleep-interval --watch-progress-notify-interval --warning-apply-duration --max-learners --downgrade-check-time --snapshot-catchup-entries --cert-file --key-file --client-cert-auth --client-crl-file --client-cert-allowed-hostname --trusted-ca-file --auto-tls --peer-cert-file --peer-key-file --peer-client-cert-auth --peer-client-cert-file --peer-client-key-file --peer-trusted-ca-file --peer-cert-allowed-cn --peer-cert-allowed-hostname --peer-auto-tls --peer-crl-file --peer-skip-client-san-verification --self-signed-cert-validity --cipher-suites --tls-min-version --tls-max-version --cors --host-whitelist --auth-token --bcrypt-cost --auth-token-ttl --force-new-cluster --config-file --version --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -4904,6 +4988,20 @@ _quorate() {
                     fi
                     return 0
                     ;;
+                --leader-priority)
+                    COMPREPLY=("${cur}")
+                    if [[ "${BASH_VERSINFO[0]}" -ge 4 ]]; then
+                        compopt -o nospace
+                    fi
+                    return 0
+                    ;;
+                --max-voters)
+                    COMPREPLY=("${cur}")
+                    if [[ "${BASH_VERSINFO[0]}" -ge 4 ]]; then
+                        compopt -o nospace
+                    fi
+                    return 0
+                    ;;
                 --other-peers-client-urls)
                     COMPREPLY=("${cur}")
                     if [[ "${BASH_VERSINFO[0]}" -ge 4 ]]; then
@@ -4992,6 +5090,13 @@ _quorate() {
                     return 0
                     ;;
                 --witness)
+                    COMPREPLY=("${cur}")
+                    if [[ "${BASH_VERSINFO[0]}" -ge 4 ]]; then
+                        compopt -o nospace
+                    fi
+                    return 0
+                    ;;
+                --zone)
                     COMPREPLY=("${cur}")
                     if [[ "${BASH_VERSINFO[0]}" -ge 4 ]]; then
                         compopt -o nospace

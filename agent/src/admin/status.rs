@@ -12,7 +12,7 @@ use json_types::status::{
     Alarm, CertificateStatus, LastBackup, Member as MemberStatus, OperationStatus, ReportedFinding,
     Status, TombstoneStatus, TrustedStatus, WaitStatus,
 };
-use raft::{Operation, Tombstone};
+use raft::{Operation, Tombstone, VotingStatus};
 use store::MemberId;
 
 use crate::member::Member;
@@ -100,6 +100,7 @@ fn of_member(member: &Member, process: Status, survey: &Survey) -> Status {
         leader: raft.leader.map(hex),
         is_leader: raft.is_leader,
         is_learner: raft.is_learner(),
+        is_replica: raft.voting_status == VotingStatus::Replica,
         term: raft.term,
         revision: member.store.current_revision().cast_unsigned(),
         applied_index: raft.applied_index,
@@ -142,6 +143,9 @@ fn of_peer(
         version: peer.version(),
         impairments: peer.impairments.clone(),
         removal: Some(stop_facts.removal_verdict(info.id).map(hex)),
+        zone: info.zone().map(str::to_owned),
+        leader_priority: info.placement.as_ref().map(|placement| placement.leader_priority),
+        is_replica: info.is_replica,
         name: info.name,
         peer_urls: info.peer_urls,
         client_urls: info.client_urls,

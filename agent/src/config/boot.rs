@@ -232,7 +232,9 @@ pub(super) fn boot(
         kubernetes_service_account_dir: get.text("kubernetes-service-account-dir")?.into(),
         has_initial_cluster: given("initial-cluster").is_some(),
         token: given("initial-cluster-token"),
-        recovers_after: is_auto.then_some(get.positive_duration("quorum-loss-after")?),
+        // A replica may lack writes that nobody can tell it of, so only an operator recovers on it.
+        recovers_after: (is_auto && !get.bool("replica")?)
+            .then_some(get.positive_duration("quorum-loss-after")?),
         restore_from: given("restore-from"),
         is_restore_from_optional: get.bool("restore-from-optional")?,
         restore_line: Some(get.count("restore-line")?).filter(|line| *line > 0),

@@ -5,13 +5,14 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use host::memory::Buffer;
-use raft::BootstrapPolicy;
+use raft::{BootstrapPolicy, WantedRole};
 
 use super::auth::auth;
 use super::boot::boot;
 use super::certificates::certificates;
 use super::discovery::discovery;
 use super::error::ConfigError;
+use super::placement::placement;
 use super::settings::Settings;
 use super::types::{
     AutoCompaction, Checks, ClusterState, Config, JoinSeeds, Keepalive, Limits, ProxyMode,
@@ -59,8 +60,13 @@ pub(super) fn build(
     let mut warnings = if is_proxy(&get)? { Vec::new() } else { unreachable(&get, &urls) };
     let certificates = certificates(&get, &data_dir, &urls, &mut warnings)?;
     let initial_members = initial_members(&get, &name, &urls)?;
+    let placement = placement(&get)?;
     let cluster_state = match get.text("initial-cluster-state")?.as_str() {
         "existing" => ClusterState::Existing,
+        // A replica of no cluster would bootstrap an empty one.
+        _ if placement.role == WantedRole::Replica && initial_members.len() <= 1 => {
+            ClusterState::Existing
+        }
         _ => ClusterState::New,
     };
     let auto_compaction = auto_compaction(&get)?;
@@ -91,6 +97,7 @@ pub(super) fn build(
         admin_socket: get.path("admin-socket")?.map(paths::of_socket),
         strict_reconfig_check: get.bool("strict-reconfig-check")?,
         sheds_clients: get.bool("shed-clients")?,
+        placement,
         timing: timing(&get)?,
         limits: limits(&get)?,
         keepalive: Keepalive {

@@ -29,6 +29,7 @@ mod jwt_algorithm;
 pub mod limits;
 mod log;
 mod paths;
+mod placement;
 mod settings;
 mod similar;
 pub mod subcommand_help;

@@ -55,6 +55,8 @@ pub struct Config {
     pub strict_reconfig_check: bool,
     /// While the member is sick, it steers its clients to the other members.
     pub sheds_clients: bool,
+    /// The member's zone, leader priority and role.
+    pub placement: raft::Placement,
     /// Heartbeats and elections.
     pub timing: Timing,
     /// Limits on client requests.

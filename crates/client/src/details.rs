@@ -98,6 +98,26 @@ pub struct Details {
     /// The cluster's identity and ancestors, as in docs/design/formats/lineage.md.
     #[prost(string, tag = "7")]
     pub lineage_json: String,
+    /// The members that have a zone or a special role, as far as this member knows.
+    #[prost(message, repeated, tag = "8")]
+    pub placements: Vec<MemberPlacement>,
+}
+
+/// Where a member stands, and its role.
+#[derive(Clone, PartialEq, Message)]
+pub struct MemberPlacement {
+    /// The member's ID.
+    #[prost(uint64, tag = "1")]
+    pub member: u64,
+    /// Empty if the member has none.
+    #[prost(string, tag = "2")]
+    pub zone: String,
+    /// The member is a learner that stays one and serves all requests.
+    #[prost(bool, tag = "3")]
+    pub is_replica: bool,
+    /// The member is a voter of priority 0, which publishes no client URLs.
+    #[prost(bool, tag = "4")]
+    pub is_tiebreaker: bool,
 }
 
 /// A successful backup. It carries an age and no timestamp, so that the clocks of two machines need not agree.

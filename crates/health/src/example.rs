@@ -53,6 +53,9 @@ impl<M> Facts<M> {
                 facts.certificates.push((member, Validity { not_before_s: None, not_after_s: 0 }));
             }
             FindingKind::Limit => facts.limits.push((member, LimitCounts { exceeded: 1, near: 2 })),
+            FindingKind::CriticalZone => {
+                facts.voter_zones = ["east", "east", "west"].map(|it| Some(it.to_owned())).into();
+            }
             FindingKind::NoJoinProof => facts.without_join_proof.push(member),
             FindingKind::OpenPort => {
                 facts.open_ports.push((member, OpenPorts { client: true, peer: true }))

@@ -30,6 +30,10 @@ pub struct Facts<M> {
     pub unreachable_voters: Vec<M>,
     /// Learners that are known to be unreachable.
     pub unreachable_learners: Vec<M>,
+    /// The learners that are read replicas, and so await no promotion.
+    pub replicas: Vec<M>,
+    /// The zone of each voter; `None` where it is unknown.
+    pub voter_zones: Vec<Option<String>>,
     /// Members with the alarm CORRUPT; `None` for the alarm of member 0, which is about the whole cluster.
     pub corrupt: Vec<Option<M>>,
     /// Members with the alarm NOSPACE.
@@ -136,6 +140,8 @@ impl<M> Default for Facts<M> {
             size: None,
             unreachable_voters: Vec::new(),
             unreachable_learners: Vec::new(),
+            replicas: Vec::new(),
+            voter_zones: Vec::new(),
             corrupt: Vec::new(),
             no_space: Vec::new(),
             quotas: Vec::new(),

@@ -5,8 +5,8 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    BackupShortage, ClusterSize, Expiry, Facts, FindingKind, Impairment, LargeIndex, LimitCounts,
-    MissingBackup, OpenPorts, Quorum, QuotaUsage,
+    BackupShortage, ClusterSize, CriticalZone, Expiry, Facts, FindingKind, Impairment, LargeIndex,
+    LimitCounts, MissingBackup, OpenPorts, Quorum, QuotaUsage,
 };
 
 /// A problem that an operator should know of. The variants are ordered worst first.
@@ -64,6 +64,8 @@ pub enum Finding<M> {
     },
     /// Limits are near or exceeded on the member. Only a warning, because a limit that refuses requests works as intended.
     Limit(M, LimitCounts),
+    /// The quorum depends on one of several zones. Only a warning, because the operator may have no third zone.
+    CriticalZone(CriticalZone),
     /// The learner has caught up, and the cluster can commit its promotion.
     Promotable(M),
     /// The cluster demands a proof from a joining member, and this member has none for the day that it loses its disk.
@@ -138,10 +140,11 @@ pub fn findings<M: Clone + PartialEq>(mut facts: Facts<M>) -> Vec<Finding<M>> {
     }));
     facts.limits.retain(|(_, counts)| !counts.is_empty());
     found.extend(facts.limits.into_iter().map(|(member, counts)| Finding::Limit(member, counts)));
+    found.extend(CriticalZone::among(&facts.voter_zones).map(Finding::CriticalZone));
     if facts.quorum == Quorum::Available {
         for (member, progress) in facts.progress {
             let is_impaired = facts.impaired_learners.iter().any(|(other, _)| *other == member);
-            if progress.is_learner && !is_impaired {
+            if progress.is_learner && !is_impaired && !facts.replicas.contains(&member) {
                 found.push(Finding::Promotable(member));
             }
         }
@@ -198,6 +201,7 @@ impl<M> Finding<M> {
             Self::MemoryLow(..) => FindingKind::MemoryLow,
             Self::Certificate { .. } => FindingKind::Certificate,
             Self::Limit(..) => FindingKind::Limit,
+            Self::CriticalZone(_) => FindingKind::CriticalZone,
             Self::Promotable(_) => FindingKind::Promotable,
             Self::NoJoinProof(_) => FindingKind::NoJoinProof,
             Self::OpenPort(..) => FindingKind::OpenPort,
@@ -216,6 +220,7 @@ impl<M> Finding<M> {
             | Self::NoSpace { .. }
             | Self::HistoryShortened
             | Self::NoBackup(_)
+            | Self::CriticalZone(_)
             | Self::LocalCondition(_)
             | Self::WrongSize(_) => &[],
             Self::Corrupt(members)

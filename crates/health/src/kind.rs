@@ -59,6 +59,7 @@ kinds! {
     MemoryLow = "memory_low", Healthy;
     Certificate = "certificate", Healthy;
     Limit = "limit", Healthy;
+    CriticalZone = "critical_zone", Healthy;
     Promotable = "promotable", Healthy;
     NoJoinProof = "no_join_proof", Healthy;
     OpenPort = "open_port", Healthy;
@@ -69,5 +70,12 @@ impl FindingKind {
     /// The kind with this name; `None` for a kind of a newer release.
     pub fn parse(name: &str) -> Option<Self> {
         Self::ALL.iter().copied().find(|kind| kind.as_str() == name)
+    }
+}
+
+impl FindingKind {
+    /// Whether a finding of this kind may be what the operator intends, so that no check fails for it.
+    pub fn is_only_a_note(kind: &str) -> bool {
+        [Self::Limit, Self::CriticalZone].iter().any(|known| known.as_str() == kind)
     }
 }

@@ -23,6 +23,7 @@ mod stop;
 mod tests;
 mod voter_set;
 mod window;
+mod zone;
 
 pub use backup_shortage::{BackupShortage, MissingBackup};
 pub use facts::{ClusterSize, Expiry, Facts, Progress, Quorum, QuotaUsage, Validity};
@@ -33,5 +34,6 @@ pub use large_index::LargeIndex;
 pub use limit_counts::LimitCounts;
 pub use open_ports::{OpenPorts, join_proof_advice};
 pub use stop::{StopVerdict, VoterState, may_stop};
-pub use voter_set::{VoterSet, quorum_size};
+pub use voter_set::{REPLICAS_MAX, VoterSet, quorum_size};
 pub use window::{PREVIOUS_RELEASE, has_history_files, is_outdated, predates_history_files};
+pub use zone::{CriticalZone, ZONE_RULE, is_zone_name};

@@ -32,6 +32,12 @@ fn warnings() -> Facts<char> {
 }
 
 #[test]
+fn replica_awaits_no_promotion() {
+    let found = findings(Facts { replicas: vec!['m'], ..warnings() });
+    assert!(found.iter().all(|finding| finding.kind() != FindingKind::Promotable), "{found:?}");
+}
+
+#[test]
 fn warnings_leave_the_cluster_healthy() {
     let found = findings(warnings());
     let expected = [

@@ -1,5 +1,9 @@
 //! Which voters form a quorum.
 
+/// The most replicas and learners with which a cluster admits another replica. An echo has a mark for every member, and
+/// must fit one packet.
+pub const REPLICAS_MAX: usize = 8;
+
 /// The voters of a cluster. `M` is a member's ID, or whatever else the caller knows about each voter.
 ///
 /// During a membership change the set may be joint: a quorum then needs a majority of the old voters and a majority of

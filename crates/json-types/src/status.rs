@@ -40,6 +40,8 @@ pub struct Status {
     pub is_leader: bool,
     /// True for a learner, which does not vote.
     pub is_learner: bool,
+    /// True for a learner that stays one and serves all requests.
+    pub is_replica: bool,
     /// True when the member serves requests that need a quorum. False for an impaired member.
     pub is_ready: bool,
     /// The current raft term.
@@ -99,6 +101,11 @@ pub struct Status {
 }
 
 impl Status {
+    /// See [`Member::is_plain_learner`].
+    pub fn is_plain_learner(&self) -> bool {
+        self.is_learner && !self.is_replica
+    }
+
     /// Whether the member's cluster has this ID, or had it before a recovery.
     pub fn continues(&self, cluster_id: &str) -> bool {
         self.cluster_id.iter().chain(&self.recovered_from).any(|id| id == cluster_id)
@@ -185,6 +192,12 @@ pub struct Member {
     pub client_urls: Vec<String>,
     /// True for a learner, which does not vote.
     pub is_learner: bool,
+    /// True for a learner that stays one and serves all requests.
+    pub is_replica: bool,
+    /// `None` if the member has none, or has not responded since the reporting member started.
+    pub zone: Option<String>,
+    /// 0 for a tiebreaker; `None` if the member has not responded since the reporting member started.
+    pub leader_priority: Option<u8>,
     /// True for the raft leader.
     pub is_leader: bool,
     /// `None` when the reporting member does not know.
@@ -197,6 +210,33 @@ pub struct Member {
     /// [`Status::removal_verdict`].
     #[serde(deserialize_with = "stop::known_verdict")]
     pub removal: Option<StopVerdict<String>>,
+}
+
+impl Member {
+    /// Whether the member is a learner that does not serve all requests, as while it joins.
+    pub fn is_plain_learner(&self) -> bool {
+        self.is_learner && !self.is_replica
+    }
+
+    /// Whether the member has priority 0, and so publishes no client URLs. It may be a replica that waits for a vote.
+    pub fn is_tiebreaker(&self) -> bool {
+        self.leader_priority == Some(0)
+    }
+
+    /// The member's role, as tables show it.
+    pub fn role(&self) -> &'static str {
+        if self.is_replica {
+            "replica"
+        } else if self.is_learner {
+            "learner"
+        } else if self.is_leader {
+            "leader"
+        } else if self.is_tiebreaker() {
+            "tiebreaker"
+        } else {
+            "follower"
+        }
+    }
 }
 
 /// A problem that the agent has found.

@@ -21,6 +21,8 @@ pub struct Environment {
     pub unit: UnitName,
     /// The unit's model.
     pub model: Model,
+    /// The machine's availability zone, if the cloud has zones.
+    pub zone: Option<String>,
 
     /// Version of the Juju agent.
     pub juju_version: Version,
@@ -138,6 +140,7 @@ impl Variables {
                 name: self.required_text("JUJU_MODEL_NAME")?.to_owned(),
                 uuid: self.required_text("JUJU_MODEL_UUID")?.to_owned(),
             },
+            zone: self.owned("JUJU_AVAILABILITY_ZONE")?,
 
             juju_version: self.required("JUJU_VERSION")?,
             relation: self.relation(matches!(hook, Hook::Relation { .. }))?,

@@ -70,6 +70,7 @@ pub use model::operation::{
     Operation, OperationKind, RemovalReason, Tombstone, UnknownRemovalReason,
 };
 pub use model::participation::{Action, Restriction};
+pub use model::placement::{PRIORITY_DEFAULT, Placement, WantedRole};
 pub use model::stop_reason::StopReason;
 pub use model::surroundings::Surroundings;
 pub use model::timers::Timers;

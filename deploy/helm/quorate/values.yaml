@@ -360,6 +360,7 @@ nodeAffinityPreset:
 affinity: {}
 nodeSelector: {}
 tolerations: []
+# If empty, the pods spread over the zones where the scheduler can place them.
 topologySpreadConstraints: []
 priorityClassName: ""
 schedulerName: ""

@@ -59,6 +59,10 @@ spec:
             - name: POD_NAMESPACE
               valueFrom:
                 fieldRef: {fieldPath: metadata.namespace}
+            # Kubernetes copies this label from the node, from release 1.35.
+            - name: ETCD_ZONE
+              valueFrom:
+                fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}
             - name: SCHEME
               value: http
             - name: ETCD_NAME

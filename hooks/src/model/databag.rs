@@ -180,7 +180,13 @@ impl Endpoint {
         let some =
             |entries: Entries| entries.into_iter().filter(|(_, text)| !text.is_empty()).collect();
         let address = addresses.client.clone().unwrap_or_default();
+        let is_own = |member: &&Member| Some(&member.id) == agent.member_id.as_ref();
         match self {
+            Self::Client
+                if agent.members.iter().find(is_own).is_some_and(Member::is_tiebreaker) =>
+            {
+                ["port", "public_hostname", "hostname"].map(|key| (key, String::new())).into()
+            }
             Self::Client => some(Entries::from([
                 ("port", port.to_string()),
                 ("public_hostname", addresses.public.clone().unwrap_or_else(|| address.clone())),

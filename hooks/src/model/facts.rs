@@ -28,6 +28,8 @@ pub struct Facts {
     pub unit: UnitName,
     /// This unit's model.
     pub model: Model,
+    /// The availability zone of this unit's machine, according to Juju.
+    pub zone: Option<String>,
     /// In a `-relation-departed` hook, the departing unit.
     pub departing: Option<UnitName>,
     /// Current time in Unix seconds.
@@ -214,6 +216,12 @@ impl Facts {
             Some(goal) => goal.iter().any(|(unit, is_dying)| *unit != self.unit && !*is_dying),
             None => self.has_other_units,
         }
+    }
+
+    /// Whether this unit's member lists the member of `unit` as a read replica.
+    pub fn is_replica(&self, unit: &UnitName) -> bool {
+        let mut members = self.agent.iter().flat_map(|agent| &agent.members);
+        members.any(|member| member.is_replica && member.name == unit.member_name())
     }
 
     /// True for a unit that is not known to be dying or gone.

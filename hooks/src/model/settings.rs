@@ -44,19 +44,21 @@ pub struct Settings {
     pub phase: Phase,
 }
 
-/// The member's addresses and TLS state.
+/// The member's addresses, zone and TLS state.
 #[derive(Debug, Clone, Copy)]
 pub struct Connectivity<'a> {
     /// The member's listen and advertised addresses.
     pub addresses: &'a Addresses,
     /// The TLS phase, and the common name that identifies members.
     pub security: &'a Security,
+    /// The machine's zone according to Juju.
+    pub zone: Option<&'a str>,
 }
 
 impl<'a> Connectivity<'a> {
-    /// Takes both from this unit's facts.
+    /// Takes all from this unit's facts.
     pub fn of(facts: &'a Facts) -> Self {
-        Self { addresses: &facts.addresses, security: &facts.security }
+        Self { addresses: &facts.addresses, security: &facts.security, zone: facts.zone.as_deref() }
     }
 }
 
@@ -130,8 +132,15 @@ impl Settings {
         let tls = tls_variables(paths, options, reach.security);
         let audit =
             options.is_audited.then(|| ("ETCD_AUDIT_LOG", paths.audit_log().display().to_string()));
+        let placement = options.placement.variables(paths.unit(), reach.zone);
         Some(Self {
-            member: member.into_iter().chain(tls).chain(audit).map(owned).collect(),
+            member: member
+                .into_iter()
+                .chain(tls)
+                .chain(audit)
+                .chain(placement)
+                .map(owned)
+                .collect(),
             bootstrap: bootstrap.into_iter().map(owned).collect(),
             seeds,
             options: options.clone(),
@@ -312,7 +321,7 @@ mod tests {
         };
         let paths = Paths::new("/", "/charm", "etcd-0");
         let data = paths.data();
-        let reach = Connectivity { addresses: &addresses, security };
+        let reach = Connectivity { addresses: &addresses, security, zone: None };
         Settings::new(&paths, &options.unwrap(), &reach, &data, "T", &role, BTreeSet::new())
             .unwrap()
     }

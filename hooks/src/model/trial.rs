@@ -26,10 +26,14 @@ pub fn name(release: &str, options: &Options) -> String {
     format!("{digest:016x}")
 }
 
-/// The unit whose databag reports that `change` failed there.
-pub fn failed_at(peer: &PeerRelation, change: &str) -> Option<UnitName> {
-    let says_so =
-        peer.units.iter().find(|(_, bag)| bag.get(FAILED).is_some_and(|failed| failed == change));
+/// The unit whose databag reports that `change` failed there. A replica does not count: its link alone may be the cause.
+pub fn failed_at(
+    peer: &PeerRelation,
+    change: &str,
+    is_replica: impl Fn(&UnitName) -> bool,
+) -> Option<UnitName> {
+    let mut of_voters = peer.units.iter().filter(|(unit, _)| !is_replica(unit));
+    let says_so = of_voters.find(|(_, bag)| bag.get(FAILED).is_some_and(|failed| failed == change));
     says_so.map(|(unit, _)| unit.clone())
 }
 
@@ -71,9 +75,10 @@ mod tests {
             units: units.into(),
             departed: BTreeMap::new(),
         };
-        assert_eq!(failed_at(&peer, "aa"), Some("etcd/2".parse().unwrap()));
+        assert_eq!(failed_at(&peer, "aa", |unit| unit.number() == 2), None);
+        assert_eq!(failed_at(&peer, "aa", |_| false), Some("etcd/2".parse().unwrap()));
         assert_eq!(
-            failed_at(&peer, "bb"),
+            failed_at(&peer, "bb", |_| false),
             None,
             "a failure on this unit is recorded in the stored state instead"
         );

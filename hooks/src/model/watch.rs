@@ -29,7 +29,7 @@ pub(crate) struct MemberSummary {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Readiness {
-    /// The member does not respond, has no quorum or does not vote.
+    /// The member does not respond, has no quorum or is still joining.
     Unready,
     /// The member serves, but the cluster is degraded or another member is joining.
     Serving,
@@ -43,8 +43,10 @@ impl MemberSummary {
             return Self { readiness: Readiness::Unready, digest: String::new() };
         };
         let (verdict, _) = judge(agent, None);
-        let is_joining = |member: &Member| member.is_learner || member.client_urls.is_empty();
-        let readiness = if !is_ready(status) || agent.is_learner {
+        let is_joining = |member: &Member| {
+            member.is_plain_learner() || (member.client_urls.is_empty() && !member.is_tiebreaker())
+        };
+        let readiness = if !is_ready(status) || agent.is_plain_learner() {
             Readiness::Unready
         } else if verdict != Verdict::Healthy || agent.members.iter().any(is_joining) {
             Readiness::Serving
@@ -62,5 +64,14 @@ impl MemberSummary {
 /// Also leaves out what a member learns about the others shortly after its start, unless it is a fault.
 fn without_leadership(member: &Member) -> Member {
     let is_alive = Some(member.is_alive != Some(false));
-    Member { is_leader: false, version: None, removal: None, is_alive, ..member.clone() }
+    let (zone, leader_priority) = (None, None);
+    Member {
+        is_leader: false,
+        version: None,
+        removal: None,
+        is_alive,
+        zone,
+        leader_priority,
+        ..member.clone()
+    }
 }

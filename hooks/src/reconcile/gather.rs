@@ -41,6 +41,7 @@ pub(super) fn gather(unit: &Unit, stored: &mut StoredState) -> Result<Facts, Err
         hook: environment.hook.clone(),
         unit: environment.unit.clone(),
         model: environment.model.clone(),
+        zone: environment.zone.clone(),
         departing: environment
             .relation
             .as_ref()

@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use health::{StopVerdict, Verdict};
+use health::{FindingKind, StopVerdict, Verdict};
 use juju::{Status, UnitName};
 
 use crate::features::member::defaults;
@@ -59,7 +59,7 @@ pub(super) fn with_timely_advice(
 
 fn is_down(agent: &AgentStatus) -> bool {
     match agent.state {
-        State::Member => !agent.is_ready && !agent.is_learner,
+        State::Member => !agent.is_ready && !agent.is_plain_learner(),
         State::Starting => agent.reaches_no_quorum(),
         _ => false,
     }
@@ -143,6 +143,8 @@ fn most_urgent_note(
         advice(
             outcome.archive.as_ref().map(|archive| UnitText::ArchivedData { archive }.to_string()),
         ),
+        advice(critical_zone(agent)),
+        advice(agent.is_replica.then(|| UnitText::Replica.to_string())),
     ];
     notes.into_iter().flatten().min_by_key(|(status, _)| Reverse(rank(*status)))
 }
@@ -192,6 +194,12 @@ fn voters_without_unit(facts: &Facts, agent: &AgentStatus) -> Option<String> {
     let others = voters(agent).filter(|voter| !voter.name.is_empty() && !has_unit(&voter.name));
     let names: Vec<_> = others.map(|voter| unit_text(&voter.name, &voter.id)).collect();
     (!names.is_empty()).then(|| UnitText::VotersWithoutUnit(&names).to_string())
+}
+
+/// The agent's warning about a zone on which the quorum depends, without its remedy.
+fn critical_zone(agent: &AgentStatus) -> Option<String> {
+    let finding = agent.findings.iter().find(|it| it.kind == FindingKind::CriticalZone.as_str())?;
+    Some(cause_in(split_remedy(&finding.message).0))
 }
 
 /// Storage that was added after the member put its data on the root disk. Data is never moved.
@@ -266,7 +274,7 @@ fn member_status(facts: &Facts, agent: &AgentStatus) -> StatusMessage {
     let voters = voters(agent).count();
     let (verdict, reasons) = judge(agent, Some(&UnitView::of(facts, agent)));
     let worst = reasons.first();
-    if agent.is_learner && worst.is_none_or(|reason| !reason.is_refusing()) {
+    if agent.is_plain_learner() && worst.is_none_or(|reason| !reason.is_refusing()) {
         return (Status::Waiting, UnitText::CatchingUp.to_string());
     }
     let Some(reason) = worst else {

@@ -46,6 +46,7 @@ pub(super) fn unit(number: u32, others: &[u32]) -> Facts {
         hook: Hook::UpdateStatus,
         unit: own.clone(),
         model: juju::Model { name: "prod".to_owned(), uuid: MODEL.to_owned() },
+        zone: None,
         departing: None,
         now_s: 1000,
         fresh_token: "FRESH".to_owned(),

@@ -103,3 +103,25 @@ fn check_names_each_obstacle_to_a_refresh() {
         assert!(only(&facts).starts_with(unit) && only(&facts).contains(why));
     }
 }
+
+#[test]
+fn replica_holds_up_no_refresh() {
+    let with_replica = |number, pause, bags| {
+        let mut facts = application(number, pause, bags);
+        let members = &mut facts.agent.as_mut().unwrap().members;
+        let replica = members.iter_mut().find(|member| member.name == "etcd-10").unwrap();
+        (replica.is_learner, replica.is_replica, replica.is_alive) = (true, true, Some(false));
+        facts
+    };
+    assert_eq!(obstacles(&with_replica(0, Pause::None, [NEW, NEW, PAUSED])), [""; 0]);
+    let first = with_replica(9, Pause::First, [OLD; 3]);
+    assert_eq!(pause_verdict(&first, "new"), PauseVerdict::Proceed);
+    assert_ne!(
+        pause_verdict(&with_replica(10, Pause::First, [OLD; 3]), "new"),
+        PauseVerdict::Proceed
+    );
+    let resumed = with_replica(10, Pause::First, [&[("resumed", "new 0")], NEW, OLD]);
+    assert_eq!(pause_verdict(&resumed, "new"), PauseVerdict::Proceed);
+    let resumption = Resumption::decide(&with_replica(0, Pause::All, [PAUSED, NEW, OLD])).unwrap();
+    assert_eq!(resumption.units, ["etcd/0".parse().unwrap()]);
+}

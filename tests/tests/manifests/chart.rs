@@ -306,6 +306,10 @@ fn leaves_the_partition_to_the_api_server() {
 /// The pods of Bitnami's jobs have the release's name and instance labels, and outlive a takeover.
 fn counts_no_job_as_a_member() {
     let it = render(&[NO_AUTH, "--set=metrics.podMonitor.enabled=true,podAntiAffinityPreset=hard"]);
+    let spread = &it.pod()["topologySpreadConstraints"][0];
+    assert_eq!(spread["topologyKey"], "topology.kubernetes.io/zone");
+    assert_eq!(spread["whenUnsatisfiable"], "ScheduleAnyway");
+    assert_eq!(spread["labelSelector"], it.workload()["spec"]["selector"]);
     let apart = &it.pod()["affinity"]["podAntiAffinity"];
     for selector in [
         &it.one("PodDisruptionBudget")["spec"]["selector"],

@@ -65,9 +65,10 @@ async fn next(member: &Member) -> Step {
     }
 }
 
-/// The versions of all members; `None` if any member does not respond.
+/// The versions of all members but the replicas that are down; `None` if any of them does not respond.
 async fn ask_all(member: &Member, own: Version) -> Option<Vec<Version>> {
-    let members = member.node.members();
+    let mut members = member.node.members();
+    members.retain(|other| !other.is_replica || member.is_alive(other.id) != Some(false));
     let others = members.iter().filter(|other| other.id != member.node.member_id());
     let answers = others.map(|other| {
         let asked = member.node.call_member(

@@ -48,7 +48,7 @@ pub(super) const FLAGS: &[Flag] = &[
     Flag::new("shed-clients", Kind::Bool, "true", Works,
         "While this member is sick and another one serves, steer the clients that have other endpoints to those."),
     Flag::new("cluster-size", Kind::Integer { min: 0, max: 7 }, "0", Works,
-        "Desired number of members; 0 uses the size of the StatefulSet or discovery token, if any."),
+        "Desired number of voters; 0 uses the size of the StatefulSet or discovery token, if any."),
     Flag::new("enable-compression", Kind::Bool, "true", Ignored("data is always compressed"),
         "Compress the raft log and the database."),
     Flag::new("join-password-file", Kind::Text, "", Works,
@@ -69,6 +69,12 @@ pub(super) const FLAGS: &[Flag] = &[
         "StatefulSet of this pod. quorate boot takes the member names and the cluster size from it."),
     Flag::new("lease-checkpoint-interval", Kind::Duration, "5m", Works,
         "Maximum delay that leader elections and restarts may add to a lease's expiry; at least 1s."),
+    Flag::new("leader-priority", Kind::Integer { min: 0, max: 255 }, "1", Works,
+        "A leader hands over to a healthy voter with a higher priority. 0 makes a tiebreaker, which publishes no \
+         client URLs and slows no writes."),
+    Flag::new("max-voters", Kind::Integer { min: 0, max: 7 }, "0", Works,
+        "Members that join beyond this number of voters become read replicas, and one of them takes the place of a \
+         removed voter. Set it on all members. 0 means no limit."),
     Flag::new("other-peers-client-urls", Kind::Urls, "", Works,
         "Client URLs of other members, which quorate boot uses to find the cluster."),
     Flag::new("quorum-loss-after", Kind::Duration, "10m", Works,
@@ -80,6 +86,9 @@ pub(super) const FLAGS: &[Flag] = &[
     Flag::new("quota-compaction", Kind::Choice(&["auto", "on", "off"]), "auto", Works,
         "Compact the oldest history when 75% of the quota is in use, even within --auto-compaction-retention. \
          auto means on in self-healing mode or with join seeds, unless the retention is set to 0."),
+    Flag::new("replica", Kind::Bool, "false", Works,
+        "Run as a read replica: a learner that stays one and serves all requests. A voter with this flag gives up its \
+         vote once the other voters number --cluster-size."),
     Flag::new("restore-from", Kind::Text, "", Works,
         "Backup store of this cluster. If it contains a backup, quorate boot does not bootstrap an empty \
          cluster, and --quorum-loss-policy auto restores the newest backup."),
@@ -112,4 +121,7 @@ pub(super) const FLAGS: &[Flag] = &[
     Flag::new("witness", Kind::Text, "", Works,
         "Where quorate boot records that the cluster exists: file:PATH, kubernetes:CONFIGMAP or a discovery \
          URL. The witness does not vote. Implied by --discovery."),
+    Flag::new("zone", Kind::Text, "", Works,
+        "Name of the room or availability zone of this member. Status shows it, and warns if the quorum depends on one \
+         zone."),
 ];

@@ -50,7 +50,7 @@ fn touches_keys_or_leases(method: Method) -> bool {
     )
 }
 
-/// Admits a read. A learner serves only serializable reads; linearizable reads require a voter.
+/// Admits a read. A learner serves only serializable reads; linearizable reads require a voter or a replica.
 ///
 /// # Errors
 /// Those of [`admit_voter`].
@@ -58,7 +58,7 @@ pub fn admit_read(core: &Core, serializable: bool) -> Result<(), Error> {
     reads(serializable, || core.voting_status()).map_err(|error| core.unprocessed(error))
 }
 
-/// Admits a request that needs the cluster, which only voters serve. A member that is being removed still
+/// Admits a request that needs the cluster, which voters and replicas serve. A member that is being removed still
 /// serves local data, like a learner: its removal may never commit, and it may then hold the last copy.
 ///
 /// # Errors
@@ -83,7 +83,7 @@ fn reads(serializable: bool, voting_status: impl Fn() -> VotingStatus) -> Result
 
 fn votes(voting_status: VotingStatus) -> Result<(), Error> {
     match voting_status {
-        VotingStatus::Voter => Ok(()),
+        VotingStatus::Voter | VotingStatus::Replica => Ok(()),
         VotingStatus::Learner | VotingStatus::Joining => Err(Error::NotSupportedForLearner),
         VotingStatus::Removed => Err(Error::Stopped),
     }
@@ -154,5 +154,6 @@ mod tests {
             LOCAL_METHODS.iter().all(|method| serves(*method, || VotingStatus::Learner) == refused)
         );
         each(VotingStatus::Voter, &Ok(()));
+        each(VotingStatus::Replica, &Ok(()));
     }
 }

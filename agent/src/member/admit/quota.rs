@@ -167,9 +167,11 @@ pub(crate) async fn admit<'a>(space: &'a Space, op: &Op) -> Result<Option<Reserv
     if core.applied.is_out_of_space() {
         return Err(Error::NoSpace);
     }
+    // A compaction and the alarm affect every member, and a replica's quota may be smaller than the voters'.
+    let is_replica = || core.voting_status() == raft::VotingStatus::Replica;
     let mut in_use = core.applied.bytes_in_use();
     if space.quota.would_overflow(in_use, cost) {
-        if quota_compaction::is_due(space, cost) {
+        if quota_compaction::is_due(space, cost) && !is_replica() {
             Box::pin(quota_compaction::run(space, cost)).await?;
         }
         // The store knows of a compaction before `applied` does.
@@ -186,7 +188,9 @@ pub(crate) async fn admit<'a>(space: &'a Space, op: &Op) -> Result<Option<Reserv
         return Ok(Some(reservation));
     }
     request_stages::passed(Stage::Checks);
-    Box::pin(raise(space)).await;
+    if !is_replica() {
+        Box::pin(raise(space)).await;
+    }
     request_stages::passed(Stage::Quota);
     Err(Error::NoSpace)
 }

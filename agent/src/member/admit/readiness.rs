@@ -4,7 +4,7 @@
 use std::fmt;
 
 use api::Error;
-use raft::{Condition, VotingStatus};
+use raft::Condition;
 
 use crate::member::admit::quorum_space;
 use crate::member::model::core::Core;
@@ -79,7 +79,7 @@ pub async fn check_apart_from_disk_space(core: &Core) -> Result<(), NotReady> {
         return Ok(());
     }
     // A learner takes no writes, and a member whose client ports are closed must not propose any yet.
-    if core.voting_status() == VotingStatus::Voter && core.is_open() {
+    if core.voting_status().serves_all() && core.is_open() {
         if !core.has_leader() {
             return Err(NotReady::NoCommit(Error::NoLeader));
         }
@@ -127,7 +127,7 @@ fn check_condition(core: &Core, condition: Condition) -> Result<(), NotReady> {
 /// The error that a write would get.
 pub async fn admit_health_check(core: &Core) -> Result<(), Error> {
     // As in etcd, the read waits for an election.
-    if core.voting_status() == VotingStatus::Voter && !core.has_leader() {
+    if core.voting_status().serves_all() && !core.has_leader() {
         core.read_index().await?;
     }
     match check(core).await {

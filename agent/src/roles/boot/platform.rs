@@ -57,6 +57,7 @@ pub struct Platform {
     founds_by_workload: bool,
     /// `--cluster-size`.
     size: Option<usize>,
+    voters_max: Option<u8>,
     /// The peer URL of a Kubernetes Service in front of the members.
     service: Option<String>,
     /// Never held across a wait.
@@ -108,6 +109,7 @@ impl Platform {
             witness: witness(boot.witness.as_ref(), token.as_ref(), api)?,
             founds_by_workload: !boot.has_initial_cluster && config.discovery.is_none(),
             size: boot.cluster_size,
+            voters_max: config.placement.voters_max,
             service: if is_deis { deis::service_url(&variables) } else { None },
             learned: Mutex::default(),
             facts: watch::Sender::default(),
@@ -299,7 +301,8 @@ impl Platform {
             desired_size,
             bootstrap_size: learned.token_size,
             ..learned.pods.clone()
-        };
+        }
+        .limited_to(self.voters_max);
         self.facts.send_if_modified(|known| std::mem::replace(known, facts) != *known);
     }
 }

@@ -98,7 +98,8 @@ pub fn raft(
     observers: raft::Observers,
 ) -> raft::Config {
     let initial_members = config.initial_members.iter();
-    let platform = raft::Platform { desired_size: config.boot.cluster_size, ..Default::default() };
+    let platform = raft::Platform { desired_size: config.boot.cluster_size, ..Default::default() }
+        .limited_to(config.placement.voters_max);
     raft::Config {
         name: config.name.clone(),
         data_dir: config.data_dir.clone(),
@@ -127,6 +128,7 @@ pub fn raft(
         log_bytes_max: LOG_BYTES_MAX,
         strict_reconfig_check: config.strict_reconfig_check,
         sheds_clients: config.sheds_clients,
+        placement: config.placement.clone(),
         disk: raft::DiskSettings {
             log_dir: config.wal_dir.clone(),
             batching: storage::Batching {

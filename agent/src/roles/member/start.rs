@@ -287,7 +287,10 @@ async fn announce(
     probes: Probes,
 ) {
     let mut stop = member.stop.subscribe();
-    let client_urls = settings::texts(&config.urls.advertise_client);
+    // Clients, proxies and the charm all take their endpoints from the member list.
+    let published =
+        if config.placement.is_tiebreaker() { &[][..] } else { &config.urls.advertise_client };
+    let client_urls = settings::texts(published);
     let mut publishing = pin!(publish::publish(member.clone(), config.name, client_urls));
     let readiness = async {
         let quarantine = async {

@@ -3,7 +3,6 @@
 use api::Error;
 use api::etcdserverpb::RangeRequest;
 use http::{Response, StatusCode};
-use raft::VotingStatus;
 
 use super::query::Query;
 use super::reply;
@@ -21,7 +20,7 @@ pub enum Check {
     SerializableRead,
     /// A linearizable read fails.
     LinearizableRead,
-    /// A learner is not ready: it serves few requests.
+    /// A learner that is no replica is not ready: it serves few requests.
     NonLearner,
     /// A write through this member would not commit, for another reason than its disk space.
     Writable,
@@ -84,9 +83,7 @@ impl Check {
     async fn run(self, member: &Member) -> Result<(), CheckError> {
         match self {
             Self::DataCorruption if member.is_corrupt() => Err(CheckError::CorruptAlarm),
-            Self::NonLearner if member.voting_status() != VotingStatus::Voter => {
-                Err(CheckError::Learner)
-            }
+            Self::NonLearner if !member.voting_status().serves_all() => Err(CheckError::Learner),
             Self::Writable => readiness::check_apart_from_disk_space(member)
                 .await
                 .map_err(CheckError::NotWritable),

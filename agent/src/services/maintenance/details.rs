@@ -4,8 +4,9 @@ use api::Error;
 use aws_lc_rs::digest::{SHA256, digest};
 use client::details::{
     BackupReport, Details, DetailsRequest, DetailsResponse, FindingsRequest, FindingsResponse,
-    ReportedFinding,
+    MemberPlacement, ReportedFinding,
 };
+use raft::MemberInfo;
 
 use crate::member::Member;
 use crate::member::identify::auth::Access;
@@ -68,5 +69,13 @@ fn details(member: &Member, access: &Access) -> Details {
         token_sha256: token_sha256.unwrap_or_default(),
         version: env!("CARGO_PKG_VERSION").to_owned(),
         desired_size: member.size().map_or(0, |size| size.desired.try_into().unwrap_or(u32::MAX)),
+        placements: member.node.members().iter().filter_map(placement).collect(),
     }
+}
+
+fn placement(info: &MemberInfo) -> Option<MemberPlacement> {
+    let (is_replica, is_tiebreaker) = (info.is_replica, info.is_tiebreaker());
+    let zone = info.zone().unwrap_or_default().to_owned();
+    let is_plain = zone.is_empty() && !is_replica && !is_tiebreaker;
+    (!is_plain).then_some(MemberPlacement { member: info.id.0, zone, is_replica, is_tiebreaker })
 }

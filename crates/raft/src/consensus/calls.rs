@@ -12,10 +12,12 @@ use tokio::time::{Instant, timeout_at};
 
 use crate::consensus::Shared;
 use crate::consensus::leadership::Leadership;
+use crate::consensus::reach::large_response;
 use crate::model::codec::Wire;
 use crate::model::participation::Action;
 use crate::peer::{
-    CAN_LEAD, CHECK_DISKS, Kind, LinkError, PING, SAVED_VOTE, STOP_FOR_RESTORE, TRUSTS_FOR,
+    CAN_LEAD, CHECK_DISKS, Kind, LARGE_PING, LinkError, PING, REACHES_QUORUM, SAVED_VOTE,
+    STOP_FOR_RESTORE, TRUSTS_FOR,
 };
 
 /// Pause before retrying on the next leader. Same as etcd's pause for lease renewals.
@@ -89,6 +91,9 @@ impl Shared {
             PING => return Ok(self.answer_ping(&payload)),
             CAN_LEAD => return Ok(self.can_lead().to_bytes()),
             CHECK_DISKS => return Ok(self.check_before_removal().await.to_bytes()),
+            LARGE_PING => return Ok(large_response()),
+            // Boxed, so that the measurement does not enlarge the future of every call.
+            REACHES_QUORUM => return Box::pin(self.answer_reach(payload)).await,
             SAVED_VOTE => return self.saved_vote(),
             STOP_FOR_RESTORE => return self.stop_for_restore(from, payload),
             TRUSTS_FOR => return Ok(self.trusts_for_ms().to_bytes()),

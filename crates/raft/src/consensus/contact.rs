@@ -69,8 +69,10 @@ async fn monitor_peer(shared: Arc<Shared>, id: u64) -> u64 {
         let answers = response.is_some();
         lags.completed(answers);
         if let Ok(response) = EchoResponse::parse(&mut response.unwrap_or_default()) {
-            note_applied(&shared, id, response.applied, &mut lags);
-            shared.service.peers.record(id, response, shared.log_end());
+            note_applied(&shared, id, &response, &mut lags);
+            shared.service.peers.record(id, &response, shared.log_end());
+            shared.backoff.learn(asked_at, response.backoff);
+            shared.placements.record(id, response.placement);
             shared.local.path(id).check_quiet(asked_at, shared.election_timeout);
         } else {
             shared.peer_progress.record_silence(id);
@@ -99,10 +101,12 @@ async fn monitor_peer(shared: Arc<Shared>, id: u64) -> u64 {
     id
 }
 
-fn note_applied(shared: &Shared, id: u64, applied: u64, lags: &mut LagTracker) {
+fn note_applied(shared: &Shared, id: u64, response: &EchoResponse, lags: &mut LagTracker) {
+    let applied = response.applied;
     let is_voter = shared.membership().voter_ids().any(|voter| voter == id);
     let measured = lags.lag(applied);
-    let lag = if is_voter { measured } else { None };
+    // Writes are slowed for the sake of a voter's clients, and a tiebreaker has none.
+    let lag = if is_voter && !response.placement.is_tiebreaker() { measured } else { None };
     shared.peer_progress.record(id, applied, lag);
     if shared.leadership.borrow().is_self {
         lags.log(id, lag.unwrap_or_default(), Instant::now());

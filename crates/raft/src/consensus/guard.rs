@@ -10,6 +10,7 @@
 //!
 //! The guard never touches the disk, because a restriction may be about that disk.
 
+mod handover;
 mod resignation;
 
 use std::sync::Arc;

@@ -11,7 +11,10 @@ impl Shared {
     /// The members, by id.
     pub(crate) fn members(&self) -> Vec<MemberInfo> {
         let membership = self.local.machine.membership.read().stored.clone();
-        listed(&membership, &self.local.machine.store.read(|store| store.members()))
+        let mut members =
+            listed(&membership, &self.local.machine.store.read(|store| store.members()));
+        members.iter_mut().for_each(|member| self.placements.describe(member));
+        members
     }
 
     /// The newest membership in the log.

@@ -1,6 +1,7 @@
 //! A running raft member: proposals, reads, leadership and log retention.
 
 mod backlog;
+pub(crate) mod backoff;
 mod calls;
 pub(crate) mod candidacy;
 pub(crate) mod contact;
@@ -17,9 +18,11 @@ pub(crate) mod leadership;
 mod members;
 pub(crate) mod peer_progress;
 pub(crate) mod peer_urls;
+pub(crate) mod placements;
 mod presence;
 pub(crate) mod propagation;
 mod proposals;
+mod reach;
 pub(crate) mod read_index;
 mod read_quorum;
 pub(crate) mod restore_stop;

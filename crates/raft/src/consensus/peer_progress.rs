@@ -35,12 +35,12 @@ struct Report {
     applied: Option<u64>,
     /// The latest index that the peer has failed to apply while a response waited for it.
     overdue: Option<u64>,
-    /// Zero for a learner.
+    /// Zero for a learner and a tiebreaker.
     pause_per_proposal: Duration,
 }
 
 impl PeerProgress {
-    /// Records a peer's applied index. `voter_lag` is `None` for a learner, and if the lag is above [`LAG_MAX`].
+    /// Records a peer's applied index. `voter_lag` is `None` for a learner or tiebreaker, and if the lag is above [`LAG_MAX`].
     pub(super) fn record(&self, peer: u64, applied: u64, voter_lag: Option<Duration>) {
         let excess = voter_lag.unwrap_or_default().saturating_sub(LAG_MIN);
         let pause_per_proposal = PAUSE_MAX.mul_f64(excess.div_duration_f64(LAG_MAX - LAG_MIN));

@@ -42,11 +42,13 @@ impl Shared {
                 .map(|it| ProcessIdentity { name: it.name, peer_urls: it.peer_urls })
                 .collect(),
             names: names.collect(),
+            replicas: self.members().iter().filter(|it| it.is_replica).count(),
             voters_needed: self.voters_needed(),
         });
         let is_superseded =
             self.local.machine.participation.restrictions().contains(&Restriction::Superseded);
         Presence {
+            is_replica: listed.is_replica,
             agent: ProcessIdentity { name, peer_urls: listed.peer_urls },
             token: owner.token,
             // As the member will report once it has stopped.

@@ -4,6 +4,7 @@
 //! it a moment after the leader, so a client that turns to another member at once would find the old state there.
 //!
 //! The wait is bounded and never fails the change. A member that misses it is not waited for again until it has caught up.
+//! Replicas and tiebreakers may be far away, and are never waited for.
 
 use std::time::Duration;
 
@@ -41,6 +42,8 @@ impl Shared {
         others.retain(|it| {
             it.id.0 != self.local.member
                 && it.is_started()
+                && !it.is_replica
+                && !it.is_tiebreaker()
                 && !self.peer_progress.is_overdue(it.id.0)
         });
         join_all(others.iter().map(|it| self.await_applied(it.id.0, index))).await;

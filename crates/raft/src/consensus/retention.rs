@@ -103,7 +103,12 @@ fn beyond_limits(
     limits: LogLimits,
     catch_ups: &mut CatchUpTracker,
 ) -> Option<u64> {
-    let slowest = catch_ups.slowest(&followers(shared), Instant::now());
+    let mut followers = followers(shared);
+    if !may_keep_for_replicas(shared, limits) {
+        let members = shared.members();
+        followers.retain(|it| !members.iter().any(|one| one.is_replica && one.id == it.member));
+    }
+    let slowest = catch_ups.slowest(&followers, Instant::now());
     if !catch_ups.is_any_starved(shared.log.state().0.map(|purged| purged.index)) {
         shared.waits.clear(DISK_SPACE_WAIT);
     }
@@ -138,6 +143,13 @@ fn beyond_limits(
         ),
     );
     Some(upto)
+}
+
+/// A replica may never catch up, so the log is kept for it only while that is cheaper than a snapshot and disk space is ample.
+fn may_keep_for_replicas(shared: &Shared, limits: LogLimits) -> bool {
+    let log_bytes = shared.log.bytes_on_disk();
+    log_bytes <= limits.bytes.max(shared.pool.database_bytes())
+        && shared.log.free_bytes() >= log_bytes + FREE_BYTES_MIN
 }
 
 /// Whether a log is worth keeping regardless of the limits, so that a restart under load needs no snapshot. It leaves

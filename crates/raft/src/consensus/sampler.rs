@@ -12,8 +12,10 @@ use storage::Log;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 
+use crate::consensus::backoff::Backoff;
 use crate::consensus::group_commit::Backlog;
 use crate::consensus::leadership::Leadership;
+use crate::consensus::placements::Placements;
 use crate::consensus::service::PeerReports;
 use crate::log::WriteProgress;
 use crate::model::condition::sample::{Disk, Sample};
@@ -22,6 +24,7 @@ use crate::model::observers::Observers;
 use crate::model::participation::Action;
 use crate::model::types::TypeConfig;
 use crate::peer::LocalMember;
+use crate::state_machine::voting_status::VotingStatus;
 
 /// How often a probe looks whether the raft log has synced its entry.
 const SYNC_POLL: Duration = Duration::from_millis(20);
@@ -36,6 +39,8 @@ pub(crate) struct Sampler {
     pub(crate) role: watch::Receiver<RaftServerMetrics<TypeConfig>>,
     pub(crate) reports: Arc<PeerReports>,
     pub(crate) backlog: Arc<Backlog>,
+    pub(crate) placements: Arc<Placements>,
+    pub(crate) backoff: Arc<Backoff>,
     pub(crate) request_timeout: Duration,
     pub(crate) limits: Thresholds,
 }
@@ -69,7 +74,9 @@ impl Sampler {
         let (local, own) = (&self.local, self.local.member);
         let leadership = *self.leadership.borrow();
         let membership = self.role.borrow().membership_config.clone();
-        let is_voter = membership.voter_ids().any(|id| id == own);
+        let (placement, applied_membership) = (&self.placements.own, &local.machine.membership);
+        let status = VotingStatus::of(own, &membership, &applied_membership.read());
+        let is_changing_members = applied_membership.read().operation.is_some();
         let other_voters = membership.voter_ids().filter(|id| *id != own);
         let waiters = &local.machine.waiters;
         let writes = waiters.in_flight();
@@ -82,8 +89,12 @@ impl Sampler {
             leader: leadership.leader.map(|leader| leader.0),
             is_leader: leadership.is_self,
             voters: VoterSet::joint(membership.get_joint_config().iter().cloned()),
-            has_clients: is_voter && local.may(Action::AcceptClients),
+            has_clients: status.wanting(placement.role).serves_all()
+                && local.may(Action::AcceptClients),
             may_write: local.may(Action::ServeKeys) && local.may(Action::Propose),
+            priority: placement.priority(),
+            backoff: self.backoff.left(),
+            is_changing_members,
             log: log_disk(&self.log, &self.write_progress),
             database: self.database_disk(),
             longest_sync: self.longest_sync.take(),

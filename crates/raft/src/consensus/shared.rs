@@ -10,12 +10,14 @@ use storage::Log;
 use store::MemberId;
 use tokio::sync::watch;
 
+use crate::consensus::backoff::Backoff;
 use crate::consensus::candidacy::Candidacy;
 use crate::consensus::departure::Departure;
 use crate::consensus::failover::Failover;
 use crate::consensus::group_commit::GroupCommit;
 use crate::consensus::leadership::{LeaderTenure, Leadership};
 use crate::consensus::peer_progress::PeerProgress;
+use crate::consensus::placements::Placements;
 use crate::consensus::service::ServiceState;
 use crate::consensus::suspension::SuspensionDetector;
 use crate::log::snapshot_trigger::SnapshotTrigger;
@@ -40,6 +42,8 @@ pub(crate) struct Shared {
     /// Progress of the log's writes. Reading it never blocks on the disk.
     pub(crate) write_progress: Arc<WriteProgress>,
     pub(crate) peer_progress: PeerProgress,
+    pub(crate) placements: Arc<Placements>,
+    pub(crate) backoff: Arc<Backoff>,
     pub(crate) service: ServiceState,
     /// Number of times that a stalled log disk triggered a leadership transfer.
     pub(crate) stalls: AtomicU64,

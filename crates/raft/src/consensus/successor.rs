@@ -14,6 +14,9 @@ use crate::consensus::Shared;
 #[cfg(test)]
 mod tests;
 
+/// A voter's priority counts only if it lacks at most this many committed entries, which it gets during the transfer.
+const NEAR_ENTRIES: u64 = 1_000;
+
 /// The leader's view of a voter. `P` is the voter's replication progress.
 #[derive(Clone, Copy, Debug)]
 struct SuccessorCandidate<P> {
@@ -35,11 +38,14 @@ impl Shared {
             let id = MemberId(*id);
             !avoid.contains(&id) && !fenced.contains(&id)
         });
-        let candidates = allowed.map(|id| SuccessorCandidate {
-            id,
-            silence: self.local.last_heard(id),
+        let committed = metrics.local_committed.map_or(0, |log_id| log_id.index);
+        let candidates = allowed.map(|id| {
+            let matched = progress.get(&id).copied().flatten();
+            let is_near = matched.is_some_and(|it| it.index + NEAR_ENTRIES >= committed);
+            let priority = is_near.then(|| self.placements.priority(id));
             // An impaired voter would pass leadership on, so it comes after every other one.
-            progress: (!self.is_peer_impaired(id), progress.get(&id).copied().flatten()),
+            let progress = (!self.is_peer_impaired(id), priority, matched);
+            SuccessorCandidate { id, silence: self.local.last_heard(id), progress }
         });
         let led = self.leads_since().map_or(Duration::ZERO, |since| since.elapsed());
         let limit = 2 * self.election_timeout;

@@ -3,10 +3,13 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use health::REPLICAS_MAX;
+
 use super::probe::Reachability;
 use crate::model::controller_config::Platform;
-use crate::model::join_request::JoinRequest;
+use crate::model::join_request::{JoinRequest, JoinRequestKind};
 use crate::model::operation::OpenOperation;
+use crate::model::placement::{Placement, WantedRole};
 use crate::model::timers::Timers;
 
 #[cfg(test)]
@@ -43,11 +46,22 @@ pub(crate) struct MemberView {
     pub(crate) is_corrupt: bool,
     pub(crate) votes: bool,
     pub(crate) is_to_vote: bool,
+    pub(crate) is_replica: bool,
+    /// The member is alive, has nearly all of the log, and reports no impairment.
+    pub(crate) is_fit_to_vote: bool,
+    /// The default until the member has responded.
+    pub(crate) placement: Placement,
 }
 
 impl MemberView {
     fn has_started(&self) -> bool {
         self.incarnation.is_some() || !self.name.is_empty()
+    }
+
+    /// Whether the member counts towards the desired number of voters. A voter that wants to be a replica does not, so
+    /// that another member can take its place.
+    pub(super) fn fills_a_place(&self) -> bool {
+        self.is_to_vote && self.placement.role != WantedRole::Replica
     }
 }
 
@@ -61,6 +75,10 @@ pub(crate) struct ClusterView {
     /// A membership change is in progress.
     pub(crate) is_changing: bool,
     pub(crate) platform: Platform,
+    /// The leader's limit on the voters, beyond which members are replicas.
+    pub(crate) voters_max: Option<usize>,
+    /// The zones of removed voters that no new voter has followed yet.
+    pub(crate) vacated_zones: Vec<String>,
     pub(crate) timers: Timers,
     pub(crate) is_paused: bool,
 }
@@ -112,6 +130,8 @@ pub(crate) enum AdmissionDecision {
     Join,
     /// Add a new member to replace this unresponsive one.
     Replace(u64),
+    /// Add a new replica, after removing the unresponsive member that it replaces, if any.
+    JoinAsReplica { replaces: Option<u64> },
     /// The joining member of the open operation has died and the requester is its successor: remove it.
     Evict(u64),
     /// The cluster has no vacancy; the requester waits as a standby.
@@ -175,11 +195,34 @@ pub(crate) fn decide(
     }
     let matching: Vec<&MemberView> =
         now.members.iter().filter(|member| is_meant(join_request, member)).collect();
-    match matching[..] {
-        [] => place(now, probed),
-        [member] => adopt_or_replace(join_request, member, probed),
-        _ => replace_same_name(join_request, now, probed),
+    let decision = match matching[..] {
+        [] if is_replica(join_request, now, None) => return Ok(place_replica(now)),
+        [] => return place(now, probed),
+        [member] => adopt_or_replace(join_request, member, probed)?,
+        _ => replace_same_name(join_request, now, probed)?,
+    };
+    Ok(match decision {
+        AdmissionDecision::Replace(old) if is_replica(join_request, now, Some(old)) => {
+            AdmissionDecision::JoinAsReplica { replaces: Some(old) }
+        }
+        other => other,
+    })
+}
+
+/// Whether the requester gets no vote: it wants none, or the voters other than `replaced` have reached their limit.
+fn is_replica(join_request: &JoinRequest, now: &ClusterView, replaced: Option<u64>) -> bool {
+    let others = now.members.iter().filter(|it| it.fills_a_place() && Some(it.id) != replaced);
+    join_request.kind == JoinRequestKind::Replica
+        || now.voters_max.is_some_and(|max| others.count() >= max)
+}
+
+fn place_replica(now: &ClusterView) -> AdmissionDecision {
+    if now.members.iter().filter(|member| !member.is_to_vote).count() < REPLICAS_MAX {
+        return AdmissionDecision::JoinAsReplica { replaces: None };
     }
+    AdmissionDecision::Standby(format!(
+        "the cluster already has the maximum of {REPLICAS_MAX} replicas and learners; remove one first"
+    ))
 }
 
 /// The name belongs to one member and an address to another, as after a restart with reassigned addresses. The
@@ -263,8 +306,8 @@ fn is_meant(join_request: &JoinRequest, member: &MemberView) -> bool {
     member.name == join_request.name || join_request.is_at(&member.peer_urls)
 }
 
-fn voters(now: &ClusterView) -> usize {
-    now.members.iter().filter(|member| member.is_to_vote).count()
+pub(super) fn voters(now: &ClusterView) -> usize {
+    now.members.iter().filter(|member| member.fills_a_place()).count()
 }
 
 /// Decides on a requester whose name and addresses match no member: it fills a vacancy or replaces a dead member.
@@ -278,7 +321,9 @@ fn place(now: &ClusterView, probed: &ProbeResults) -> Result<AdmissionDecision, 
             "the cluster already has the maximum of {VOTERS_MAX} voting members; remove one first"
         )));
     };
-    for member in now.members.iter().filter(|member| member.is_to_vote && now.seems_dead(member)) {
+    for member in
+        now.members.iter().filter(|member| member.fills_a_place() && now.seems_dead(member))
+    {
         if reach(member, probed)? == Reachability::Unreached {
             return Ok(AdmissionDecision::Replace(member.id));
         }
@@ -290,7 +335,7 @@ fn place(now: &ClusterView, probed: &ProbeResults) -> Result<AdmissionDecision, 
 }
 
 /// The number of voters up to which members are admitted; `None` if no size is known.
-fn desired_voters(now: &ClusterView) -> Option<usize> {
+pub(super) fn desired_voters(now: &ClusterView) -> Option<usize> {
     if let Some(size) = now.platform.desired_size {
         return Some(size);
     }

@@ -283,7 +283,7 @@ impl Controller {
 
     /// Removes a member only if the remaining voters have a quorum. Otherwise the removal would stay pending on a
     /// failed voter, even after the member being removed comes back.
-    async fn remove_if_safe(&self, member: u64) -> Result<(), Error> {
+    pub(super) async fn remove_if_safe(&self, member: u64) -> Result<(), Error> {
         self.check_majority_without(member).await?;
         self.remove_from_membership(member).await
     }

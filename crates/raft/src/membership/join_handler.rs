@@ -1,11 +1,10 @@
 //! Handles join requests: gathers the inputs for [`super::admission`] and carries out its decision.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use api::Error;
 use host::task::blocking;
 use openraft::ChangeMembers;
-use store::MemberId;
 
 use super::Controller;
 use super::admission::{
@@ -14,7 +13,10 @@ use super::admission::{
 use super::drive::{new_operation, transfer_time};
 use super::step::Step;
 use crate::model::join_guard::JoinGuard;
-use crate::model::join_request::{ForwardedJoinRequest, JoinRequest, JoinResponse, known_members};
+use crate::model::join_request::{
+    ForwardedJoinRequest, JoinRequest, JoinRequestKind, JoinResponse, known_members,
+};
+use crate::model::member_info::{MemberInfo, listed};
 use crate::model::operation::{OpenOperation, OperationKind};
 use crate::model::types::{Peer, StoredMembership};
 
@@ -61,6 +63,9 @@ impl Controller {
             AdmissionDecision::Adopt(member) => self.adopt(member, join_request).await,
             AdmissionDecision::Join => self.admit(None, join_request).await,
             AdmissionDecision::Replace(old) => self.admit(Some(old), join_request).await,
+            AdmissionDecision::JoinAsReplica { replaces } => {
+                self.admit_replica(replaces, join_request).await
+            }
             AdmissionDecision::Evict(joining_member) => return self.evict(joining_member).await,
             AdmissionDecision::Standby(reason) => {
                 let after_ms = self.config.timers.standby_pause().as_millis() as u64;
@@ -102,6 +107,8 @@ impl Controller {
             leads_for_certain: self.shared.leads_for_certain(),
             is_changing: membership.get_joint_config().len() > 1,
             platform,
+            voters_max: self.shared.placements.own.voters_max.map(usize::from),
+            vacated_zones: self.shared.placements.vacated_zones(),
             timers: self.config.timers,
             is_paused: self.config.is_paused,
         }
@@ -134,26 +141,27 @@ impl Controller {
     }
 
     fn candidates(&self, membership: &StoredMembership) -> Vec<MemberView> {
-        let voters: BTreeSet<u64> = membership.voter_ids().collect();
         let fenced = self.shared.fenced();
         let attributes = self.shared.local.machine.store.read(|store| store.members());
-        membership
-            .nodes()
-            .map(|(id, peer)| {
-                let known = attributes.iter().find(|known| known.member.0 == *id);
-                MemberView {
-                    id: *id,
-                    name: known.map(|known| known.name.clone()).unwrap_or_default(),
-                    peer_urls: peer.peer_urls.clone(),
-                    incarnation: self.shared.local.incarnation_of(*id, peer).map(|known| known.0),
-                    liveness: self.liveness_since_added(*id),
-                    silence: self.silence_of(*id),
-                    is_corrupt: fenced.contains(&MemberId(*id)),
-                    votes: voters.contains(id),
-                    is_to_vote: voters.contains(id) || peer.becomes_voter,
-                }
-            })
-            .collect()
+        let view = |(mut member, (_, peer)): (MemberInfo, (&u64, &Peer))| {
+            self.shared.placements.describe(&mut member);
+            let id = member.id.0;
+            MemberView {
+                id,
+                name: member.name,
+                peer_urls: member.peer_urls,
+                incarnation: self.shared.local.incarnation_of(id, peer).map(|known| known.0),
+                liveness: self.liveness_since_added(id),
+                silence: self.silence_of(id),
+                is_corrupt: fenced.contains(&member.id),
+                votes: member.votes,
+                is_to_vote: member.is_to_vote,
+                is_replica: member.is_replica,
+                is_fit_to_vote: self.has_caught_up(id) && !self.shared.is_peer_impaired(id),
+                placement: member.placement.unwrap_or_default(),
+            }
+        };
+        listed(membership, &attributes).into_iter().zip(membership.nodes()).map(view).collect()
     }
 
     /// Assigns the requester to a member that was added manually and never started.
@@ -162,8 +170,8 @@ impl Controller {
         let known = membership.get_node(&member).ok_or(Error::MemberNotFound)?;
         let peer = Peer {
             peer_urls: join_request.peer_urls.clone(),
+            becomes_voter: known.becomes_voter && join_request.kind != JoinRequestKind::Replica,
             incarnation: Some(join_request.incarnation.0),
-            ..known.clone()
         };
         self.change_membership(ChangeMembers::SetNodes(BTreeMap::from([(member, peer)]))).await?;
         tracing::info!(
@@ -204,7 +212,7 @@ impl Controller {
 
     /// Checks the applied membership. A newer one in the log may be rolled back, and a requester that was told it
     /// is a member would then wait forever for the leader.
-    fn admitted(&self, member: u64) -> Result<u64, Error> {
+    pub(super) fn admitted(&self, member: u64) -> Result<u64, Error> {
         let membership = self.shared.local.machine.membership.read();
         membership.stored.get_node(&member).map(|_| member).ok_or(Error::MemberNotFound)
     }

@@ -1,4 +1,4 @@
-//! The periodic check of a self-healing leader. Once a second it gathers facts and takes at most one action. Join
+//! The periodic check of a self-healing leader. Once a second it gathers facts and changes at most one member. Join
 //! requests and open operations do not wait for it ([`super::drive`]).
 
 use std::sync::Arc;
@@ -9,7 +9,8 @@ use tokio::time::Instant;
 use super::Controller;
 use super::admission::ClusterView;
 use super::leave::RemovalRequest;
-use super::removals::{Removal, due, is_confirmed};
+use super::removals::{Removal, RemovalCause, due, is_confirmed};
+use super::roles;
 use super::stability_timer::StabilityTimer;
 
 /// Runs the periodic check while this member leads a cluster of more than one member, until the node stops.
@@ -22,6 +23,8 @@ pub(crate) async fn run_leader_loop(controller: Arc<Controller>) {
     let (mut leadership, mut metrics) =
         (controller.shared.leadership.subscribe(), controller.shared.role.clone());
     let mut steady = StabilityTimer::default();
+    // A voter that is removed for its rebuild joins again, and no replica may take its place meanwhile.
+    let mut vacancy_kept_until = Instant::now();
     loop {
         if !leadership.borrow().is_self || controller.shared.membership().nodes().count() == 1 {
             controller.config.waits.clear(WAIT);
@@ -39,9 +42,17 @@ pub(crate) async fn run_leader_loop(controller: Arc<Controller>) {
         let desired = (now.platform.desired_size, now.platform.desired_names.clone());
         let steady_for =
             steady.look((controller.shared.leads_since(), members, desired), Instant::now());
+        let steady_after = controller.config.timers.steady_after();
+        let is_steady = steady_for >= steady_after;
+        if Instant::now() >= vacancy_kept_until && roles::due(&now, is_steady).is_some() {
+            controller.change_a_role(is_steady).await;
+        }
         let removals = due(&now, steady_for);
         if let Some(removal) = controller.first_confirmed(&removals, &now).await {
             controller.remove_automatically(removal, &now, steady_for).await;
+            if removal.cause == RemovalCause::Corrupt {
+                vacancy_kept_until = Instant::now() + steady_after;
+            }
             continue;
         }
         let blocked = removals.first().map(|Removal { member, cause, .. }| {
@@ -61,7 +72,8 @@ const HELD_BACK: &str = "is due to be removed, but the other voters do not confi
 impl Controller {
     async fn first_confirmed(&self, removals: &[Removal], now: &ClusterView) -> Option<Removal> {
         for removal in removals {
-            let (reach, reports) = tokio::join!(self.probe(removal.member), self.reports());
+            let reports = self.reports(removal.member);
+            let (reach, reports) = tokio::join!(self.probe(removal.member), reports);
             if is_confirmed(*removal, now, reach, &reports) {
                 return Some(*removal);
             }

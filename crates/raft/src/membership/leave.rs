@@ -13,8 +13,11 @@ use super::Controller;
 use super::drive::new_operation;
 use super::quorum::{RemovalRisk, check_removal, is_unclear};
 use super::removals::due_before_leave;
+use super::roles::{self, RoleChange};
 use crate::model::codec::{DecodeError, Wire, wire_struct};
+use crate::model::member_info::MemberInfo;
 use crate::model::operation::{OpenOperation, OperationKind, RemovalReason};
+use crate::model::placement::WantedRole;
 use crate::model::timers::LEARNER_SILENCE_MAX;
 use crate::peer::Method;
 
@@ -141,7 +144,7 @@ impl Controller {
     /// request while they block it.
     async fn remove_silent_undesired(&self, leaver: u64) -> Result<(), Error> {
         let due = due_before_leave(&self.cluster_view(), leaver);
-        if due.is_empty() || self.reports().await.values().any(|report| report.is_paused) {
+        if due.is_empty() || self.reports(leaver).await.values().any(|report| report.is_paused) {
             return Ok(());
         }
         for member in due {
@@ -170,7 +173,7 @@ impl Controller {
         let voters = self.liveness_of_voters(asked.member);
         match check_removal(&voters, asked.member) {
             Ok(()) => {}
-            Err(RemovalRisk::LastVoter) => return Ok(RemovalVerdict::LastVoter),
+            Err(RemovalRisk::LastVoter) => return self.replace_last_voter().await,
             Err(RemovalRisk::QuorumLoss { .. }) if is_unclear(&voters) => {
                 let why = "a remaining member has not caught up, has a stalled or full disk, or its liveness is not known yet";
                 return Ok(RemovalVerdict::Busy(why.to_owned()));
@@ -194,6 +197,16 @@ impl Controller {
             return Ok(RemovalVerdict::Busy("a remaining member does not respond".to_owned()));
         }
         self.carry_out(asked).await
+    }
+
+    /// The last voter can go once a replica has a vote. The requester then asks again.
+    async fn replace_last_voter(&self) -> Result<RemovalVerdict, Error> {
+        let now = self.cluster_view();
+        let Some(replica) = roles::next_voter(&now).filter(|_| !now.is_paused) else {
+            return Ok(RemovalVerdict::LastVoter);
+        };
+        self.change_role(RoleChange::Promote(replica)).await?;
+        Ok(RemovalVerdict::Busy("a replica is taking the last voter's place".to_owned()))
     }
 
     /// Records and runs the removal. It replaces any open operation on the same member, such as its join.
@@ -370,8 +383,12 @@ impl Controller {
     }
 
     fn is_last_voter(&self) -> bool {
-        let membership = self.shared.local.machine.membership.read();
-        membership.stored.voter_ids().eq([self.shared.local.member])
+        let members = self.shared.members();
+        let may_follow = |member: &MemberInfo| {
+            member.placement.as_ref().is_some_and(|it| it.role == WantedRole::Either)
+        };
+        let candidates = members.iter().filter(|member| member.votes || may_follow(member));
+        candidates.map(|member| member.id.0).eq([self.shared.local.member])
     }
 }
 

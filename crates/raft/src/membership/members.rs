@@ -28,6 +28,7 @@ use super::quorum::is_majority_alive;
 use crate::model::codec::Wire;
 use crate::model::ids::joining_member_id;
 use crate::model::participation::Action;
+use crate::model::placement::WantedRole;
 use crate::model::types::{Peer, StoredMembership, TypeConfig};
 use crate::peer::{LinkError, Method, REACHES, REPORT};
 
@@ -125,7 +126,7 @@ impl Controller {
             self.check_majority_with_one_more(&members).await?;
         }
         self.check_urls_are_new(&request.peer_ur_ls, None, &members)?;
-        let learners = members.iter().filter(|member| !member.is_to_vote).count();
+        let learners = members.iter().filter(|it| !it.is_to_vote && !it.is_replica).count();
         if request.is_learner && learners >= self.max_learners {
             return Err(Error::TooManyLearners);
         }
@@ -178,6 +179,12 @@ impl Controller {
         }
         if member.votes {
             return Err(Error::MemberNotLearner);
+        }
+        if member.placement.as_ref().is_some_and(|it| it.role == WantedRole::Replica) {
+            return Err(Error::InvalidArgument(format!(
+                "member {} runs with --replica; restart it without that flag to let it vote",
+                member.name
+            )));
         }
         self.give_vote(request.id).await.map(|()| Bytes::new())
     }

@@ -7,6 +7,7 @@
 //! - [`join_handler`], [`leader_loop`]: gathering the facts for these, and acting.
 //! - [`relocation`]: whether a member at a new address is a copy, pure; [`hold`]: gathering the facts for it.
 //! - [`first_sync`]: a joining member that has no data yet.
+//! - [`roles`]: which replica becomes a voter and which voter a replica, pure; [`replicas`]: acting on that.
 //! - [`voting`]: when a new member is promoted.
 //! - [`drive`]: executes the steps; [`removal_notice`]: notifies a removed member; [`leave`], [`moves`], [`pinning`]: the
 //!   events that start a change.
@@ -34,7 +35,9 @@ mod relocation;
 mod removal_check;
 mod removal_notice;
 mod removals;
+mod replicas;
 mod report;
+mod roles;
 mod stability_timer;
 mod state;
 mod step;

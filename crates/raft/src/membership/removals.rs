@@ -46,10 +46,11 @@ pub(super) fn due(now: &ClusterView, steady_for: Duration) -> Vec<Removal> {
         return Vec::new();
     }
     let mut removals = Vec::new();
-    for member in voters(now).filter(|member| is_to_rebuild(now, member)) {
+    let serving = || now.members.iter().filter(|member| member.votes || member.is_replica);
+    for member in serving().filter(|member| is_to_rebuild(now, member)) {
         removals.push(removal_of(now, member, RemovalCause::Corrupt));
     }
-    for member in voters(now).filter(|member| is_gone(now, member)) {
+    for member in serving().filter(|member| is_gone(now, member)) {
         removals.push(removal_of(now, member, RemovalCause::Gone));
     }
     if let Some(member) = surplus(now) {
@@ -104,7 +105,8 @@ fn voters(now: &ClusterView) -> impl Iterator<Item = &MemberView> {
 }
 
 fn has_surplus(now: &ClusterView) -> bool {
-    now.platform.desired_size.is_some_and(|size| voters(now).count() > size)
+    let count = voters(now).filter(|member| member.fills_a_place()).count();
+    now.platform.desired_size.is_some_and(|size| count > size)
 }
 
 /// Allows at most one vacancy, so that an outage cannot shrink the cluster step by step. If the desired size is
@@ -118,7 +120,8 @@ fn may_vacate(now: &ClusterView) -> bool {
 }
 
 fn removal_of(now: &ClusterView, member: &MemberView, cause: RemovalCause) -> Removal {
-    let reason = if cause == RemovalCause::Corrupt {
+    let reason = if cause == RemovalCause::Corrupt || (member.is_replica && member.name.is_empty())
+    {
         RemovalReason::Replaced
     } else if has_surplus(now) || now.platform.excludes(&member.name) {
         RemovalReason::ScaleIn
@@ -132,10 +135,15 @@ fn removal_of(now: &ClusterView, member: &MemberView, cause: RemovalCause) -> Re
 fn is_to_rebuild(now: &ClusterView, member: &MemberView) -> bool {
     let has_sound_quorum = VoterSet::new(voters(now))
         .is_quorum(|other| !other.is_corrupt && other.liveness == Liveness::Alive);
-    member.is_corrupt && may_vacate(now) && has_sound_quorum
+    member.is_corrupt && (member.is_replica || may_vacate(now)) && has_sound_quorum
 }
 
 fn is_gone(now: &ClusterView, member: &MemberView) -> bool {
+    if member.is_replica {
+        // A replica that was admitted and never reached has no name by which a platform could report it.
+        let has_never_served = member.name.is_empty() && member.incarnation.is_some();
+        return now.seems_dead(member) && (now.is_absent(member) || has_never_served);
+    }
     now.is_absent(member) && now.seems_dead(member) && may_vacate(now)
 }
 
@@ -147,7 +155,9 @@ fn surplus(now: &ClusterView) -> Option<&MemberView> {
         return None;
     }
     let knows_names = now.platform.desired_names.is_some();
-    let eligible = voters(now).filter(|member| !knows_names || now.platform.excludes(&member.name));
+    let eligible = voters(now).filter(|member| {
+        member.fills_a_place() && (!knows_names || now.platform.excludes(&member.name))
+    });
     let chosen = eligible.max_by_key(|member| {
         let ordinal = (member.name.len(), &member.name);
         (member.liveness != Liveness::Alive, member.id != now.leader, ordinal)

@@ -1,6 +1,6 @@
 //! The state that the leader collects from each voter before it takes an automatic action.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use futures::future::join_all;
@@ -32,11 +32,12 @@ impl Controller {
         }
     }
 
-    /// Collects the reports of the voters that respond, by member ID.
-    pub(super) async fn reports(&self) -> BTreeMap<u64, VoterReport> {
+    /// Collects the reports of the voters and of `subject`, as far as they respond, by member ID.
+    pub(super) async fn reports(&self, subject: u64) -> BTreeMap<u64, VoterReport> {
         let own = self.shared.local.member;
-        let others: Vec<u64> =
-            self.shared.membership().voter_ids().filter(|id| *id != own).collect();
+        let membership = self.shared.membership();
+        let others: BTreeSet<u64> =
+            membership.voter_ids().chain([subject]).filter(|id| *id != own).collect();
         let ask = |id| async move { Some((id, self.ask(id, REPORT, Bytes::new()).await?)) };
         let given = join_all(others.into_iter().map(ask)).await;
         given.into_iter().flatten().chain([(own, self.report())]).collect()

@@ -36,6 +36,7 @@ pub(crate) async fn follow_membership(shared: Arc<Shared>) {
         for (id, peer) in membership.nodes() {
             shared.pool.learn(*id, peer);
         }
+        shared.placements.follow(&membership);
         if let Some(reason) = shared.local.incarnation_mismatch(&membership) {
             return shared.stopped(StopReason::Failed(reason));
         }
@@ -71,14 +72,16 @@ pub(crate) async fn follow_removals(shared: Arc<Shared>) {
     }
 }
 
-/// Prunes old archives once this member is a voter. Until then an archive may be the only copy of its data.
+/// Prunes old archives once this member is a voter, or a replica that has caught up. Until then an archive may be the only
+/// copy of its data.
 fn prune_archives(shared: &Shared) -> bool {
     let local = &shared.local;
-    let votes = local.machine.membership.read().stored.voter_ids().any(|id| id == local.member);
-    if votes && let Err(error) = blocking(|| local.data_dir.prune_archives()) {
+    let own = shared.members().into_iter().find(|member| member.id.0 == local.member);
+    let has_data = own.is_some_and(|own| own.votes || (own.is_replica && own.is_started()));
+    if has_data && let Err(error) = blocking(|| local.data_dir.prune_archives()) {
         tracing::warn!(%error, "cannot delete old archives");
     }
-    votes
+    has_data
 }
 
 /// Detects a removal that happened while this member was unreachable. The leader keeps no connection to a removed

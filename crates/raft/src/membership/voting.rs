@@ -9,7 +9,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use api::Error;
-use openraft::{EntryPayload, Precondition};
+use openraft::{ChangeMembers, EntryPayload, Precondition};
 
 use super::Controller;
 use super::admission::Liveness;
@@ -62,11 +62,32 @@ impl Controller {
     async fn append_vote(&self, member: u64, joining_member: Option<Peer>) -> Result<(), Error> {
         self.commit_own_term().await?;
         let known = self.effective_membership().await?;
-        let next = with_vote(&known, member, joining_member)?;
-        let stability_timer =
+        self.append_after(&known, with_vote(&known, member, joining_member)?).await
+    }
+
+    /// Makes a follower a learner that stays one.
+    pub(super) async fn withdraw_vote(&self, member: u64) -> Result<(), Error> {
+        let known = self.effective_membership().await?;
+        let peer = known.get_node(&member).ok_or(Error::MemberNotFound)?;
+        // First, or the learner would be promoted again. openraft cannot change a record and the voters in one entry.
+        if peer.becomes_voter {
+            let record = BTreeMap::from([(member, Peer { becomes_voter: false, ..peer.clone() })]);
+            self.change_membership(ChangeMembers::SetNodes(record)).await?;
+        }
+        self.commit_own_term().await?;
+        let known = self.effective_membership().await?;
+        let voters: BTreeSet<u64> = known.voter_ids().filter(|id| *id != member).collect();
+        let nodes = BTreeMap::from_iter(known.nodes().map(|(id, peer)| (*id, peer.clone())));
+        let next = Membership::new(vec![voters], nodes).map_err(|_| Error::MemberNotFound)?;
+        self.append_after(&known, next).await
+    }
+
+    /// Appends `next`, unless the membership has changed since `known`.
+    async fn append_after(&self, known: &StoredMembership, next: Membership) -> Result<(), Error> {
+        let is_unchanged =
             Precondition::LastMembershipLogId { last_membership_log_id: *known.log_id() };
         let appending =
-            self.shared.raft.append_membership(next, EntryPayload::Blank, [stability_timer]);
+            self.shared.raft.append_membership(next, EntryPayload::Blank, [is_unchanged]);
         appending.await.map(|_| ()).map_err(change_error)
     }
 

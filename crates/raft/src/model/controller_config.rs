@@ -36,6 +36,18 @@ impl Platform {
         self.desired_size.or(self.bootstrap_size)
     }
 
+    /// With sizes of at most `voters_max`: further members are replicas.
+    #[must_use]
+    pub fn limited_to(self, voters_max: Option<u8>) -> Self {
+        let limit =
+            |size: Option<usize>| Some(size?.min(voters_max.map_or(usize::MAX, usize::from)));
+        Self {
+            desired_size: limit(self.desired_size),
+            bootstrap_size: limit(self.bootstrap_size),
+            ..self
+        }
+    }
+
     /// Whether the desired members are known and `name` is not among them.
     pub(crate) fn excludes(&self, name: &str) -> bool {
         self.desired_names.as_ref().is_some_and(|names| !names.contains(name))

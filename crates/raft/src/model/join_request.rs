@@ -25,13 +25,15 @@ pub(crate) const NAME_REMOVED: &str =
 /// On the wire, [`JoinResponse::Unproven`] is a rejection with this reason.
 const UNPROVEN: &str = "the leader demands a proof";
 
-/// The requester's own view of its request. Informational only: the leader decides from its own state.
+/// The requester's own view of its request. The leader tells the first two apart by its own state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum JoinRequestKind {
     /// No member has the requester's name or addresses.
-    Join,
+    Join = 0,
     /// The requester was a member and has lost its disk.
-    ReplaceSelf,
+    ReplaceSelf = 1,
+    /// The requester wants no vote. Release 0.6 cannot decode this, and so never makes it a voter.
+    Replica = 2,
 }
 
 /// A join request.
@@ -144,7 +146,7 @@ impl Wire for JoinRequest {
         self.peer_urls.put(buffer);
         self.client_urls.put(buffer);
         self.incarnation.0.put(buffer);
-        u8::from(self.kind == JoinRequestKind::ReplaceSelf).put(buffer);
+        (self.kind as u8).put(buffer);
     }
     fn parse(bytes: &mut Bytes) -> Result<Self, DecodeError> {
         Ok(Self {
@@ -155,6 +157,7 @@ impl Wire for JoinRequest {
             kind: match u8::parse(bytes)? {
                 0 => JoinRequestKind::Join,
                 1 => JoinRequestKind::ReplaceSelf,
+                2 => JoinRequestKind::Replica,
                 _ => return Err(DecodeError::Undefined("the join request kind")),
             },
         })
@@ -231,7 +234,8 @@ pub(crate) mod tests {
     #[test]
     fn join_requests_and_responses_round_trip() {
         let replace = JoinRequest { kind: JoinRequestKind::ReplaceSelf, ..join_request() };
-        for join_request in [join_request(), replace] {
+        let replica = JoinRequest { kind: JoinRequestKind::Replica, ..join_request() };
+        for join_request in [join_request(), replace, replica] {
             assert_eq!(JoinRequest::parse(&mut join_request.to_bytes()), Ok(join_request));
         }
         let known = KnownMember { id: 1, peer_urls: Vec::new(), incarnation: Some([1; 16]) };

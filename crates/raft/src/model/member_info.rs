@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use store::{MemberAttributes, MemberId};
 
+use crate::model::placement::Placement;
 use crate::model::types::StoredMembership;
 
 /// A member as clients see it.
@@ -24,12 +25,26 @@ pub struct MemberInfo {
     pub votes: bool,
     /// The member is a voter, or will be promoted automatically once it has caught up.
     pub is_to_vote: bool,
+    /// The member is a learner that stays one, and serves all requests.
+    pub is_replica: bool,
+    /// What the member has last reported; `None` if it has not responded since this member started.
+    pub placement: Option<Placement>,
 }
 
 impl MemberInfo {
     /// Whether the member has published its name or client URLs.
     pub fn is_started(&self) -> bool {
         !self.name.is_empty() || !self.client_urls.is_empty()
+    }
+
+    /// The member's zone, if it is known.
+    pub fn zone(&self) -> Option<&str> {
+        self.placement.as_ref()?.zone.as_deref()
+    }
+
+    /// Whether the member is known to be a voter of priority 0.
+    pub fn is_tiebreaker(&self) -> bool {
+        self.votes && self.placement.as_ref().is_some_and(Placement::is_tiebreaker)
     }
 }
 
@@ -49,9 +64,9 @@ pub(crate) fn listed(
                 name: known.map(|known| known.name.clone()).unwrap_or_default(),
                 peer_urls: peer.peer_urls.clone(),
                 client_urls: known.map(|known| known.client_urls.clone()).unwrap_or_default(),
-                is_learner: false,
                 votes,
                 is_to_vote: votes || peer.becomes_voter,
+                ..MemberInfo::default()
             };
             member.is_learner = !votes && (!member.is_to_vote || member.is_started());
             member

@@ -18,6 +18,7 @@ pub(crate) mod observers;
 pub(crate) mod operation;
 pub(crate) mod owner;
 pub(crate) mod participation;
+pub(crate) mod placement;
 pub(crate) mod runtime;
 pub(crate) mod stop_reason;
 pub(crate) mod surroundings;

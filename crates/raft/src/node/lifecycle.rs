@@ -6,9 +6,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use futures::future::BoxFuture;
-use host::task::SpawnBoxed;
+use host::task::{SpawnBoxed, blocking};
 use openraft::errors::{InitializeError, RaftError};
 use parking_lot::Mutex as SyncMutex;
+use storage::{BootRecord, DataDir};
 use tokio::sync::{Mutex, mpsc, watch};
 use tokio::task::JoinSet;
 use transport::scheduling::in_turn;
@@ -20,6 +21,7 @@ use crate::bootstrap::config::Config;
 use crate::bootstrap::error::StartError;
 use crate::bootstrap::start::OpenedStorage;
 use crate::consensus::Shared;
+use crate::consensus::backoff::Backoff;
 use crate::consensus::candidacy::{Candidacy, pause_after_votes};
 use crate::consensus::contact::monitor_peers;
 use crate::consensus::departure::Departure;
@@ -30,6 +32,7 @@ use crate::consensus::guard::guard;
 use crate::consensus::leader_transfer::LEADER_TRANSFER_TIMEOUT;
 use crate::consensus::leadership::{Leadership, observe};
 use crate::consensus::peer_urls::note_peers;
+use crate::consensus::placements::Placements;
 use crate::consensus::read_index::{ReadIndex, ReadIndexTask};
 use crate::consensus::retention::{LogLimits, make_snapshots};
 use crate::consensus::sampler::{LongestSync, Sampler};
@@ -44,6 +47,7 @@ use crate::model::condition::judge::Judge;
 use crate::model::condition::thresholds::Thresholds;
 use crate::model::hooks::Hooks;
 use crate::model::participation::{Action, Restriction};
+use crate::model::placement::{Placement, WantedRole};
 use crate::model::types::Peer;
 use crate::peer::PeerListener;
 use crate::peer::snapshot_space::SnapshotSpace;
@@ -120,6 +124,8 @@ impl Node {
             config.controller_config.timers,
             is_self_healing,
         );
+        let placement = effective_placement(&config, &local.data_dir);
+        let placements = Arc::new(Placements::new(local.member, placement));
         let shared = Arc::new(Shared {
             role: crate::consensus::leadership::follow_role(&raft),
             raft,
@@ -142,6 +148,8 @@ impl Node {
             leading: SyncMutex::default(),
             suspension: SyncMutex::default(),
             peer_progress: Default::default(),
+            placements,
+            backoff: Arc::new(Backoff::new(limits.backoff, limits.links_backoff)),
             service: ServiceState::new(limits),
             request_timeout: config.request_timeout(),
             election_timeout: config.election_timeout,
@@ -229,6 +237,24 @@ impl Node {
     }
 }
 
+/// The configured placement, in which a member that may have to wait for a vacancy wants either role. That is so under a
+/// limit on the voters, and for a former replica. Its record tells it from a learner that an operator will promote.
+fn effective_placement(config: &Config, directory: &DataDir) -> Placement {
+    let mut placement = config.placement.clone();
+    let was_replica =
+        matches!(blocking(|| directory.boot_record(BootRecord::Replica)), Ok(Some(_)));
+    if placement.role == WantedRole::Voter && (was_replica || placement.voters_max.is_some()) {
+        placement.role = WantedRole::Either;
+    }
+    if placement.role != WantedRole::Voter
+        && !was_replica
+        && let Err(error) = blocking(|| directory.set_boot_record(BootRecord::Replica, Some("yes")))
+    {
+        tracing::warn!(%error, "cannot record that this member may be a replica; to make it vote later, run member promote");
+    }
+    placement
+}
+
 /// Loads the members and their incarnations from the log, before any peer may connect.
 ///
 /// # Errors
@@ -259,6 +285,8 @@ fn sampler(shared: &Shared, longest_sync: Arc<LongestSync>) -> Sampler {
         leadership: shared.leadership.subscribe(),
         role: shared.role.clone(),
         backlog: shared.group_commit.backlog.clone(),
+        placements: shared.placements.clone(),
+        backoff: shared.backoff.clone(),
         reports: shared.service.peers.clone(),
         request_timeout: shared.request_timeout,
         limits: shared.service.limits,

@@ -63,9 +63,9 @@ pub struct Status {
 }
 
 impl Status {
-    /// This member has no vote yet.
+    /// This member has no vote, and has not been removed.
     pub fn is_learner(&self) -> bool {
-        matches!(self.voting_status, VotingStatus::Learner | VotingStatus::Joining)
+        !matches!(self.voting_status, VotingStatus::Voter | VotingStatus::Removed)
     }
 }
 
@@ -218,6 +218,7 @@ impl Node {
         let newest = &metrics.borrow_watched().membership_config;
         let machine = &self.shared.local.machine;
         VotingStatus::of(self.shared.local.member, newest, &machine.membership.read())
+            .wanting(self.shared.placements.own.role)
     }
 
     /// The newest term seen. Cheap enough to call for every response header.
@@ -345,7 +346,8 @@ impl Node {
         self.shared.call_leader(method, payload).await
     }
 
-    /// Transfers leadership to `target` and waits until it is the leader.
+    /// Transfers leadership to `target` and waits until it is the leader. Priorities then move no leadership for ten
+    /// minutes.
     ///
     /// # Errors
     /// [`Error::NotLeader`] when this member does not lead; [`Error::BadLeaderTransferee`] when
@@ -354,11 +356,12 @@ impl Node {
         if !self.leadership.borrow().is_self {
             return Err(Error::NotLeader);
         }
-        if target.0 == self.shared.local.member {
-            return Ok(());
-        }
         if !self.shared.membership().voter_ids().any(|id| id == target.0) {
             return Err(Error::BadLeaderTransferee);
+        }
+        self.shared.backoff.operator.begin();
+        if target.0 == self.shared.local.member {
+            return Ok(());
         }
         let limit = 2 * self.shared.election_timeout;
         self.shared.transfer(target, limit).await

@@ -360,6 +360,8 @@ impl Session {
                     condition: self.shared.condition(),
                     log_speed: self.shared.service.log_speed(),
                     headroom_bytes: self.shared.headroom_bytes(),
+                    placement: self.shared.placements.own.clone(),
+                    backoff: self.shared.backoff.left(),
                 };
                 let reply = Frame::new(Kind::Reply, frame.number, response.to_bytes());
                 self.replies.send(reply).await.map_err(|_| io::ErrorKind::BrokenPipe.into())

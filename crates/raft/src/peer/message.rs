@@ -12,6 +12,7 @@ use storage::Incarnation;
 
 use crate::model::codec::{DecodeError, Wire, wire_struct};
 use crate::model::condition::{Condition, LogSpeed};
+use crate::model::placement::{BackoffLeft, Placement};
 use crate::model::types::{Entry, LogId, SnapshotMeta, StoredMembership, TypeConfig, Vote};
 
 type Result<T> = std::result::Result<T, DecodeError>;
@@ -65,6 +66,13 @@ pub(crate) const CHECK_DISKS: u8 = 211;
 /// Tells a member to stop, because an operator restores the cluster on the sender.
 pub(crate) const STOP_FOR_RESTORE: u8 = 212;
 
+/// Asks a voter whether it exchanges large messages with a quorum. The request is their size in 8 bytes; the response is
+/// the last index of the voter's log if it does.
+pub(crate) const REACHES_QUORUM: u8 = 213;
+
+/// One such large message. The response is large too.
+pub(crate) const LARGE_PING: u8 = 214;
+
 /// The start of a handshake, which identifies both ends.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Hello {
@@ -78,16 +86,38 @@ pub(crate) struct Hello {
 wire_struct!(Hello { cluster, from, incarnation, to });
 
 /// What a member reports about itself in response to an echo.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct EchoResponse {
     pub(crate) applied: u64,
     pub(crate) condition: Condition,
     pub(crate) log_speed: LogSpeed,
     /// The bytes of entries after `applied` that the member can store without using its reserve.
     pub(crate) headroom_bytes: u64,
+    pub(crate) placement: Placement,
+    pub(crate) backoff: BackoffLeft,
 }
 
-wire_struct!(EchoResponse { applied, condition, log_speed, headroom_bytes });
+/// Protocol 6 ends after the headroom, and ignores what follows.
+impl Wire for EchoResponse {
+    fn put(&self, buffer: &mut BytesMut) {
+        self.applied.put(buffer);
+        self.condition.put(buffer);
+        self.log_speed.put(buffer);
+        self.headroom_bytes.put(buffer);
+        self.placement.put(buffer);
+        self.backoff.put(buffer);
+    }
+    fn parse(bytes: &mut Bytes) -> Result<Self> {
+        let (applied, condition) = (u64::parse(bytes)?, Condition::parse(bytes)?);
+        let (log_speed, headroom_bytes) = (LogSpeed::parse(bytes)?, u64::parse(bytes)?);
+        let (placement, backoff) = if bytes.is_empty() {
+            Default::default()
+        } else {
+            (Placement::parse(bytes)?, BackoffLeft::parse(bytes)?)
+        };
+        Ok(Self { applied, condition, log_speed, headroom_bytes, placement, backoff })
+    }
+}
 
 /// Why a connection is not accepted.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -329,6 +359,19 @@ mod tests {
         // Read as a plain removal, this would stop a member without a comparison of the histories.
         let without_history = [plain.to_bytes(), 7_u64.to_bytes()].concat();
         assert!(HandshakeRejection::parse(&mut without_history.into()).is_err());
+    }
+
+    #[test]
+    fn echo_response_of_protocol_6_has_the_default_placement() {
+        let plain = EchoResponse::parse(&mut vec![0; 18].into()).expect("a response");
+        assert_eq!(plain.placement, Placement::default());
+        let placed = EchoResponse {
+            placement: Placement { leader_priority: 0, ..Placement::default() },
+            backoff: BackoffLeft { automatic_ms: 1, operator_ms: 2, links_ms: 3 },
+            ..plain
+        };
+        assert_eq!(placed.to_bytes()[..18], [0; 18]);
+        assert_eq!(EchoResponse::parse(&mut placed.to_bytes()), Ok(placed));
     }
 
     #[test]

@@ -50,8 +50,8 @@ pub(crate) use install::InstallLock;
 pub(crate) use link::{LeaderConnection, Link};
 pub use listener::{PeerListener, ReverseLookup};
 pub(crate) use message::{
-    CAN_LEAD, CHECK_DISKS, Method, OtherCluster, PING, REACHES, REPORT, SAVED_VOTE,
-    STOP_FOR_RESTORE, TRUSTS_FOR,
+    CAN_LEAD, CHECK_DISKS, LARGE_PING, Method, OtherCluster, PING, REACHES, REACHES_QUORUM, REPORT,
+    SAVED_VOTE, STOP_FOR_RESTORE, TRUSTS_FOR,
 };
 pub(crate) use network::NetworkFactory;
 pub(crate) use notes::keep_notes;

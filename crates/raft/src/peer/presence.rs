@@ -23,6 +23,9 @@ pub(crate) struct Presence {
     /// The data counts as corrupt only because the disk of the raft log is missing, and that disk may come back.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) lacks_log_disk: bool,
+    /// The process is a read replica or wants to be one, so it never recovers or recreates the cluster by itself.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_replica: bool,
 }
 
 /// The data that a process was told to restore.
@@ -79,6 +82,8 @@ pub(crate) struct Running {
     pub(crate) voters: Vec<ProcessIdentity>,
     /// The ID and name of each member in its log whose name it knows.
     pub(crate) names: Vec<(u64, String)>,
+    /// How many of the members are read replicas.
+    pub(crate) replicas: usize,
     /// The cluster serves no clients until this many members vote.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) voters_needed: Option<usize>,

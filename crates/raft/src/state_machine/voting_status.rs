@@ -1,5 +1,6 @@
 //! Whether a member votes.
 
+use crate::model::placement::WantedRole;
 use crate::model::types::StoredMembership;
 use crate::state_machine::ClusterMembership;
 
@@ -8,6 +9,8 @@ use crate::state_machine::ClusterMembership;
 pub enum VotingStatus {
     /// The member votes.
     Voter,
+    /// The member does not vote, and serves all requests.
+    Replica,
     /// The member was added as a learner and does not vote.
     Learner,
     /// The member will be promoted once it has caught up, or has not received its membership yet.
@@ -17,6 +20,16 @@ pub enum VotingStatus {
 }
 
 impl VotingStatus {
+    /// Whether the member serves the requests that need the cluster: writes, watches and linearizable reads.
+    pub fn serves_all(self) -> bool {
+        matches!(self, Self::Voter | Self::Replica)
+    }
+
+    /// The status of a member that wants `role`.
+    pub(crate) fn wanting(self, role: WantedRole) -> Self {
+        if self == Self::Learner && role != WantedRole::Voter { Self::Replica } else { self }
+    }
+
     /// Compares the newest membership in the log with the applied one. A member that is only in the applied
     /// membership is being removed; a member that is in neither is joining.
     pub(crate) fn of(own: u64, newest: &StoredMembership, applied: &ClusterMembership) -> Self {

@@ -246,6 +246,8 @@ pub enum BootRecord {
     Restored,
     /// The database's revision at `--force-new-cluster`, until the revision is raised.
     Forced,
+    /// The member has run as a read replica, so it may take a vacant vote once that setting is gone.
+    Replica,
 }
 
 impl BootRecord {
@@ -268,6 +270,7 @@ impl BootRecord {
             Self::AwaitsRestore => "awaits-restore",
             Self::Restored => "restored",
             Self::Forced => "forced",
+            Self::Replica => "replica",
         }
     }
 }

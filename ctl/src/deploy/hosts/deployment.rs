@@ -193,7 +193,7 @@ impl Deployment {
         }
         self.write_file()?;
         let (path, root) = (self.tls().join("root.env"), self.renew_root()?);
-        host_files::write_root_environment(&path, &self.file.members(), &root)?;
+        host_files::write_root_environment(&path, &self.file.endpoints(), &root)?;
         self.state.hosts = self.known_hosts();
         self.state.has_certificate_names |= !self.file.certificate_names.is_empty();
         self.save()

@@ -16,7 +16,8 @@ pub const NAME: &str = "cluster.yaml";
 const HEADER: &str = "\
 # The cluster that quoratectl cluster up maintains. Edit this file, and run that command again.
 #
-# hosts: [NAME=][USER@]ADDRESS, or a mapping with name, address and ssh.
+# hosts: [NAME=][USER@]ADDRESS, or a mapping with name, address, ssh, zone and replica.
+# leader-zone: the zone that should have the leader. tiebreaker-zone: a third site that only votes.
 # package: the Debian package to install. A new file there is an upgrade.
 # certificate-names: more DNS names and IP addresses under which clients reach the hosts.
 # ca: cert and key of your organisation's CA, which then signs the certificates of the client port.
@@ -28,12 +29,16 @@ const HEADER: &str = "\
 const CERTIFICATE_DAYS: std::ops::RangeInclusive<u32> = 60..=3650;
 
 /// Settings that decide where the data is, how a cluster begins, and who may connect. `*` matches any text.
-const RESERVED: [&str; 25] = [
+const RESERVED: [&str; 29] = [
     "name",
     "*-dir",
     "admin-socket",
     "self-healing",
     "cluster-size",
+    "max-voters",
+    "replica",
+    "zone",
+    "leader-priority",
     "config-file",
     "proxy",
     "join-seeds*",
@@ -62,6 +67,12 @@ const RESERVED: [&str; 25] = [
 pub struct ClusterFile {
     /// The members.
     pub hosts: Vec<Host>,
+    /// The zone whose voters are preferred as the leader.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub leader_zone: Option<String>,
+    /// The zone whose voters are tiebreakers.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tiebreaker_zone: Option<String>,
     /// Relative to the file's directory. Without it, the hosts keep the programs that they have.
     #[serde(default)]
     pub package: Option<PathBuf>,
@@ -112,6 +123,10 @@ pub struct Host {
     pub member: Member,
     /// The destination argument of `ssh`.
     pub ssh: String,
+    /// The host's room or site.
+    pub zone: Option<String>,
+    /// The member is a read replica, and does not vote.
+    pub is_replica: bool,
 }
 
 /// The long form of a [`Host`].
@@ -121,6 +136,10 @@ struct HostFields {
     name: Option<String>,
     address: String,
     ssh: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    zone: Option<String>,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    replica: bool,
 }
 
 impl ClusterFile {
@@ -129,6 +148,8 @@ impl ClusterFile {
         let (backup, settings) = (Backups::default(), Mapping::new());
         Self {
             hosts,
+            leader_zone: None,
+            tiebreaker_zone: None,
             package: None,
             authentication: true,
             certificate_days: one_year(),
@@ -157,7 +178,8 @@ impl ClusterFile {
     /// # Errors
     /// When hosts repeat, a setting is reserved, or a value is out of range.
     pub fn check(&self) -> Result<(), Failure> {
-        member::check_list(&self.members())?;
+        member::check_distinct(&self.members())?;
+        self.check_placement()?;
         if !CERTIFICATE_DAYS.contains(&self.certificate_days) {
             let (min, max) = CERTIFICATE_DAYS.into_inner();
             return Err(wrong(format!("certificate-days must be from {min} to {max}")));
@@ -270,7 +292,7 @@ impl Host {
                 "{ssh:?} is not an ssh destination; give [USER@]HOST, and put options into ~/.ssh/config"
             )));
         }
-        Ok(Self { member, ssh: ssh.to_owned() })
+        Ok(Self { member, ssh: ssh.to_owned(), zone: None, is_replica: false })
     }
 }
 
@@ -290,7 +312,9 @@ impl Serialize for Host {
         if Self::parse(&word).is_ok_and(|parsed| parsed == *self) {
             word.serialize(serializer)
         } else {
-            HostFields { name: Some(name), address, ssh: Some(ssh) }.serialize(serializer)
+            let (zone, replica) = (self.zone.clone(), self.is_replica);
+            HostFields { name: Some(name), address, ssh: Some(ssh), zone, replica }
+                .serialize(serializer)
         }
     }
 }
@@ -300,10 +324,15 @@ impl<'de> Deserialize<'de> for Host {
         let host = match Value::deserialize(deserializer)? {
             Value::String(word) => Self::parse(&word),
             fields @ Value::Mapping(_) => {
-                let HostFields { name, address, ssh } =
-                    serde_yaml::from_value(fields).map_err(de::Error::custom)?;
+                // Through text, so that a zone such as 1 needs no quotes.
+                let HostFields { name, address, ssh, zone, replica } =
+                    serde_yaml::from_str(&yaml(&fields)).map_err(de::Error::custom)?;
                 let [name, ssh] = [name, ssh].map(|part| part.unwrap_or_else(|| address.clone()));
-                Self::new(&name, &address, &ssh)
+                Self::new(&name, &address, &ssh).map(|host| Self {
+                    zone,
+                    is_replica: replica,
+                    ..host
+                })
             }
             other => Err(wrong(format!("{} is not a host", yaml(&other).trim()))),
         };

@@ -30,6 +30,7 @@ mod generation;
 mod lost_keys;
 mod new_file;
 mod own_backups;
+mod placement;
 mod plan;
 mod preflight;
 mod record;

@@ -41,6 +41,8 @@ pub enum Phase {
 pub struct HostSituation {
     pub host: Host,
     pub role: Role,
+    /// The member's role in the list differs from the file's: a voter is to become a replica, or the reverse.
+    pub changes_role: bool,
     /// It has been set up with this cluster's certificates.
     pub is_ours: bool,
     /// Why the member must be restarted; empty if it need not be.
@@ -51,14 +53,21 @@ pub struct HostSituation {
     pub backup_changes: Vec<String>,
 }
 
+impl HostSituation {
+    /// Whether a listed member has a vote now.
+    fn votes(&self) -> bool {
+        self.host.is_replica == self.changes_role
+    }
+}
+
 /// A host's place in the member list.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Role {
-    /// A voter that serves.
+    /// A voter or replica that serves.
     Serving,
     /// Listed, but stopped, empty or still catching up.
     Absent,
-    /// Not listed.
+    /// Not listed, or listed as a replica although it should vote.
     Unlisted,
 }
 
@@ -100,7 +109,7 @@ pub enum Step {
     Start(Host, Vec<String>),
     /// As `Start`, for a host whose data, if any, belongs to no listed member.
     Join(Host),
-    /// Waits until the member votes and serves.
+    /// Waits until the member serves, and votes unless it is a replica.
     Await(Host),
     AwaitQuorum,
     /// With the reasons, for a host that has had backups.
@@ -132,7 +141,8 @@ pub fn plan(situation: &Situation) -> Result<Plan, PlanError> {
     match situation.phase {
         Phase::Down => return Ok(start_all(&situation)),
         Phase::Absent => {
-            let first = &mut situation.hosts[0];
+            let mut voters = situation.hosts.iter_mut().filter(|wanted| !wanted.host.is_replica);
+            let first = voters.next().expect("the file has a voter");
             planner.push([Step::Bootstrap(first.host.clone()), Step::Await(first.host.clone())]);
             (first.role, first.lacks_files) = (Role::Serving, false);
             first.backup_changes = vec!["a new cluster".to_owned()];
@@ -192,13 +202,16 @@ impl Planner {
 
     /// Dead members go first, because their votes make every other step unsafe. Members leave before a smaller size is
     /// set, or the leader would choose which ones to remove. Members join before the restarts as far as the size allows,
-    /// so that a restart has the most voters to spare.
+    /// so that a restart has the most voters to spare. A voter that becomes a replica restarts first, which frees its
+    /// place, and new replicas join last.
     fn change_members(&mut self, situation: &Situation) -> Result<(), PlanError> {
         let with_role = |role| situation.hosts.iter().filter(move |host| host.role == role);
+        let voters_with = |role| with_role(role).filter(|wanted| !wanted.host.is_replica);
+        let replicas_with = |role| with_role(role).filter(|wanted| wanted.host.is_replica);
         let (alive, dead): (Vec<_>, Vec<_>) =
             situation.departing.iter().partition(|departing| departing.is_alive);
-        let size = situation.hosts.len();
-        let joining = with_role(Role::Unlisted).count();
+        let size = situation.hosts.iter().filter(|wanted| !wanted.host.is_replica).count();
+        let joining = voters_with(Role::Unlisted).count();
         self.voters = size - joining + alive.len();
         if self.voters == 1
             && let [only] = &alive[..]
@@ -211,13 +224,13 @@ impl Planner {
         let has_revoked = situation.is_root_exposed || !dead.is_empty();
         let outdated = with_role(Role::Serving).filter(|wanted| wanted.lacks_files || has_revoked);
         self.push(outdated.map(|wanted| Step::CopyFiles(wanted.host.clone())));
-        for host in with_role(Role::Absent) {
+        for host in with_role(Role::Absent).filter(|it| it.votes()) {
             self.start(host);
         }
 
         let removes_live_voters = !alive.is_empty();
         let mut alive = alive.into_iter();
-        let mut new = with_role(Role::Unlisted);
+        let mut new = voters_with(Role::Unlisted);
         // The last voter cannot leave before another one has joined.
         let are_all_hosts_new = joining == size;
         let voters_min = if are_all_hosts_new { size.max(2) } else { size };
@@ -225,6 +238,9 @@ impl Planner {
             && let Some(departing) = alive.next()
         {
             self.remove(departing);
+        }
+        for host in replicas_with(Role::Serving) {
+            self.update(host, situation.phase);
         }
         for departing in alive {
             match new.next() {
@@ -237,10 +253,16 @@ impl Planner {
         {
             self.join(host, None);
         }
-        for host in with_role(Role::Serving) {
+        for host in voters_with(Role::Serving) {
             self.update(host, situation.phase);
         }
         for host in new {
+            self.join(host, None);
+        }
+        for host in replicas_with(Role::Absent).filter(|it| !it.votes()) {
+            self.start(host);
+        }
+        for host in replicas_with(Role::Unlisted) {
             self.join(host, None);
         }
         if removes_live_voters {
@@ -269,13 +291,18 @@ impl Planner {
     }
 
     /// In a full cluster the new member waits as a standby, and is admitted as soon as `making_way` has left.
-    fn join(&mut self, HostSituation { host, .. }: &HostSituation, making_way: Option<&Departing>) {
-        self.push([Step::Join(host.clone())]);
+    fn join(&mut self, wanted: &HostSituation, making_way: Option<&Departing>) {
+        let host = &wanted.host;
+        self.push([if wanted.changes_role {
+            Step::Start(host.clone(), wanted.changes.clone())
+        } else {
+            Step::Join(host.clone())
+        }]);
         if let Some(departing) = making_way {
             self.remove(departing);
         }
         self.push([Step::Await(host.clone()), Step::StartBackups(host.clone(), Vec::new())]);
-        self.voters += 1;
+        self.voters += usize::from(!host.is_replica);
     }
 
     fn start(&mut self, wanted: &HostSituation) {
@@ -296,8 +323,8 @@ impl Planner {
         if wanted.changes.is_empty() {
             return self.start_backups(wanted);
         }
-        if self.voters < 3 && phase == Phase::Serving {
-            let (host, voters) = (&wanted.host, self.voters);
+        let (host, voters) = (&wanted.host, self.voters + usize::from(wanted.changes_role));
+        if voters < 3 && phase == Phase::Serving && wanted.votes() {
             let risk = format!(
                 "the cluster is unavailable while {host} restarts, because its voters are only {voters}"
             );
@@ -330,6 +357,9 @@ impl Step {
                 format!("{host}: wait for the member")
             }
             Self::Start(host, changes) => format!("{host}: restart for {}", changes.join("; ")),
+            Self::Join(host) if host.is_replica => {
+                format!("{host}: install, and join as a replica")
+            }
             Self::Join(host) => format!("{host}: install, and join the cluster"),
             Self::AwaitQuorum => "wait for a quorum, then plan the rest".to_owned(),
             Self::StartBackups(host, changes) if changes.is_empty() => {
@@ -349,12 +379,13 @@ mod tests {
     use super::*;
 
     /// One word for each host: its name, after `*` if it is outdated, `?` if it is down, `+` if it is new, `-` if it
-    /// departs, and `!` if it departs and is dead.
+    /// departs, and `!` if it departs and is dead. A replica's name is in upper case.
     fn situation(words: &str, capacity: usize) -> Situation {
         let (mut hosts, mut departing) = (Vec::new(), Vec::new());
         for word in words.split(' ') {
             let (mark, name) = word.split_at(word.len() - 1);
-            let host = Host::parse(name).unwrap();
+            let is_replica = name.chars().all(char::is_uppercase);
+            let host = Host { is_replica, ..Host::parse(name).unwrap() };
             let role = match mark {
                 "-" | "!" => {
                     let (label, is_alive) = (name.to_owned(), mark == "-");
@@ -374,6 +405,7 @@ mod tests {
             let changes = Vec::from_iter((!mark.is_empty()).then(|| "settings".to_owned()));
             let is_ours = role != Role::Unlisted;
             hosts.push(HostSituation {
+                changes_role: false,
                 host,
                 role,
                 is_ours,
@@ -409,6 +441,16 @@ mod tests {
     }
 
     #[test]
+    fn voter_and_replica_swap_their_roles_by_restarts() {
+        for words in ["a b *C +d", "a b ?C +d"] {
+            let mut swap = situation(words, 3);
+            swap.hosts[2..].iter_mut().for_each(|wanted| wanted.changes_role = true);
+            assert_eq!(order(&swap), "start-C C start-d d", "{words}");
+            assert_eq!(plan(&swap).unwrap().risks, [""; 0]);
+        }
+    }
+
+    #[test]
     fn members_change_one_at_a_time_in_a_safe_order() {
         for (words, capacity, expected) in [
             ("*a ?b *c", 3, "start-b b start-a a start-c c"),
@@ -416,6 +458,9 @@ mod tests {
             ("*a *b *c -d !e", 5, "remove-e remove-d start-a a start-b b start-c c"),
             ("*a *b !c +d +e +f", 3, "remove-c join-d d start-a a start-b b join-e e join-f f"),
             ("a -b -c +d +e", 3, "join-d remove-b d join-e remove-c e"),
+            ("+R *a *b *c", 3, "start-a a start-b b start-c c join-R R"),
+            ("?R *a b c", 3, "start-a a start-R R"),
+            ("a b *C +d", 3, "start-C C join-d d"),
             ("-a -b -c +d", 3, "remove-a join-d remove-b d remove-c"),
         ] {
             assert_eq!(order(&situation(words, capacity)), expected, "{words}");
@@ -429,9 +474,9 @@ mod tests {
         let new = Situation {
             phase: Phase::Absent,
             lacks_authentication: true,
-            ..situation("+a +b +c", 7)
+            ..situation("+R +a +b +c", 7)
         };
-        assert_eq!(order(&new), "bootstrap-a a auth start-a a join-b b join-c c");
+        assert_eq!(order(&new), "bootstrap-a a auth start-a a join-b b join-c c join-R R");
         assert_eq!(plan(&new).unwrap().risks, [""; 0]);
         let interrupted = Situation { phase: Phase::Bootstrapping, ..situation("*a +b +c", 3) };
         assert_eq!(order(&interrupted), "start-a a join-b b join-c c");

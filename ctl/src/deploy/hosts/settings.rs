@@ -36,7 +36,8 @@ pub enum Start {
 
 /// A member's settings.
 pub fn member_settings(file: &ClusterFile, member: &Member, start: Start) -> Mapping {
-    let mut settings = host_files::settings(member, file.hosts.len());
+    let mut settings = host_files::settings(member, file.voters().count());
+    settings.extend(file.placement_settings(member));
     match start {
         Start::Bootstrap => {
             let alone = host_files::initial_cluster(std::slice::from_ref(member));

@@ -3,6 +3,7 @@
 use super::certificates;
 use super::console::failure;
 use super::deployment::Deployment;
+use super::file::Host;
 use super::plan::{HostSituation, Phase, Role, SIZE_MAX, Situation};
 use super::remote::admin::{MemberList, MemberState};
 use super::settings::{self, Start};
@@ -42,6 +43,7 @@ pub fn observe(deployment: &Deployment, survey: &Survey) -> Result<Situation, Fa
         situation.hosts.push(HostSituation {
             host: report.host().clone(),
             role: role(survey, report),
+            changes_role: changes_role(survey, report.host()),
             is_ours: report.is_ours,
             changes: member_changes(deployment, report),
             lacks_files: !certificates::is_current(deployment, report)?
@@ -99,9 +101,15 @@ fn keeps_history(report: &Report) -> bool {
     report.facts.disks.has_database && !settings.contains_key(RETENTION)
 }
 
+fn changes_role(survey: &Survey, host: &Host) -> bool {
+    let listed = survey.view().and_then(|view| view.listed(&host.member));
+    listed
+        .is_some_and(|listed| if host.is_replica { !listed.is_learner } else { listed.is_replica })
+}
+
 fn role(survey: &Survey, report: &Report) -> Role {
     let listed = survey.view().and_then(|view| view.listed(&report.host().member));
-    if listed.is_none() {
+    if listed.is_none_or(|listed| listed.is_replica && !report.host().is_replica) {
         Role::Unlisted
     } else if report.is_ours && report.facts.member.serving().is_some() {
         Role::Serving

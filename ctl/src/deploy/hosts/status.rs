@@ -10,7 +10,7 @@ use tls::make::inspect;
 use super::console::say;
 use super::deployment::Deployment;
 use super::file::{Host, NAME};
-use super::remote::admin::{MemberList, Status};
+use super::remote::admin::{ListedMember, MemberList, Status};
 use super::survey::{Report, Survey};
 use super::{abandoned, certificates, checks, generation, revocations, situation, summary};
 use crate::deploy::tls::host_certificates::Purpose;
@@ -146,7 +146,7 @@ impl Overview {
             self.add(line.clone());
         }
         for finding in &view.findings {
-            if finding.kind == health::FindingKind::Limit.as_str() {
+            if health::FindingKind::is_only_a_note(&finding.kind) {
                 self.notes.push(finding.message.clone());
             } else if finding.kind == health::FindingKind::NoBackup.as_str() {
                 self.add(summary::NO_BACKUP.to_owned());
@@ -293,7 +293,7 @@ impl HostRow {
         Self {
             name,
             address,
-            role: listed.map_or("none", summary::role),
+            role: listed.map_or("none", ListedMember::role),
             version: running_version.or_else(|| facts.installation.version.clone()),
             service: Some(facts.member.service.describe()),
             backup_service: Some(facts.backup_service.describe()),

@@ -5,7 +5,8 @@ use std::time::Duration;
 use super::console::say;
 use super::deadline::Deadline;
 use super::deployment::Deployment;
-use super::remote::admin::{ListedMember, MemberEntry, Status};
+use super::file::Host;
+use super::remote::admin::{ListedMember, MemberEntry, MemberList, Status};
 use super::survey::Survey;
 use super::{abandoned, store_owner, waits};
 use crate::model::failure::Failure;
@@ -24,12 +25,15 @@ pub async fn print(
 ) -> Result<(), Failure> {
     let mut deadline = Deadline::after(FIRST_BACKUP_MAX);
     let (_, mut status) = waits::for_quorum(&survey.remotes()).await?;
-    while has_changed && !is_settled(&status) && deadline.pause("the first backup").await {
+    while has_changed
+        && !is_settled(deployment, &status)
+        && deadline.pause("the first backup").await
+    {
         (_, status) = waits::for_quorum(&survey.remotes()).await?;
     }
     let mut rows = Vec::from_iter(status.members.iter().map(row));
     rows.sort();
-    let titles = ["NAME", "ADDRESS", "ROLE", "QUORATE"].map(|title| (title, Align::Left));
+    let titles = ["NAME", "ADDRESS", "ROLE", "QUORATE", "ZONE"].map(|title| (title, Align::Left));
     let id = status.cluster_id.unwrap_or_default();
     let health = status.health.map(|verdict| verdict.to_string()).unwrap_or_default();
     say(&format!("\nCluster {id} is {health}.\n{}", columns(&titles, &rows)));
@@ -67,23 +71,17 @@ pub fn notes(deployment: &Deployment) -> Vec<String> {
     notes
 }
 
-pub fn role(listed: &ListedMember) -> &'static str {
-    if listed.is_leader {
-        "leader"
-    } else if listed.is_learner {
-        "learner"
-    } else {
-        "follower"
-    }
-}
-
-fn is_settled(status: &Status) -> bool {
+fn is_settled(deployment: &Deployment, status: &Status) -> bool {
+    let has_role =
+        |host: &Host| status.listed(&host.member).is_none_or(|it| it.is_replica == host.is_replica);
     status.last_backup.is_some()
+        && deployment.file.hosts.iter().all(has_role)
         && status.members.iter().all(|listed| listed.is_alive == Some(true))
 }
 
 fn row(listed: &ListedMember) -> Vec<String> {
     let address = listed.host().map(|host| host.member.address).unwrap_or_default();
     let version = listed.version.clone().unwrap_or_default();
-    vec![listed.name.clone(), address, role(listed).to_owned(), version]
+    let zone = listed.zone.clone().unwrap_or_default();
+    vec![listed.name.clone(), address, listed.role().to_owned(), version, zone]
 }

@@ -39,8 +39,10 @@ pub async fn for_member(
     let mut member = remote.member_facts().await?;
     let restarts_max = member.service.restarts + RESTARTS_MAX;
     let why = loop {
-        let reached =
-            if goal == Goal::Responding { member.status.as_ref() } else { member.serving() };
+        let reached = match goal {
+            Goal::Responding => member.status.as_ref(),
+            Goal::Serving => member.serving().filter(|it| remote.host.is_replica || !it.is_learner),
+        };
         if let Some(status) = reached {
             return Ok(status.clone());
         }

@@ -90,6 +90,14 @@ pub fn check_list(members: &[Member]) -> Result<(), Failure> {
             "a cluster requires 1 to {MEMBERS_MAX} members, each as HOST or NAME=HOST"
         )));
     }
+    check_distinct(members)
+}
+
+/// Checks that no two members have the same name or host.
+///
+/// # Errors
+/// Names the member that repeats.
+pub fn check_distinct(members: &[Member]) -> Result<(), Failure> {
     for (place, member) in members.iter().enumerate() {
         let repeats = |other: &Member| {
             other.name.eq_ignore_ascii_case(&member.name) || other.has_address_of(member)

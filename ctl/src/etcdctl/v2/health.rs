@@ -62,8 +62,10 @@ impl ClusterHealth {
 
 /// Prints the state of each member and of the cluster, and returns whether all are healthy.
 async fn check_all(connection: &Connection, members: &[MemberInfo]) -> Result<bool, Error> {
-    let mut healthy = 0;
-    for member in members {
+    // A tiebreaker has started, and publishes no client URLs.
+    let members = members.iter().filter(|it| it.name.is_empty() || !it.client_urls.is_empty());
+    let (members, mut healthy) = (Vec::from_iter(members), 0);
+    for member in &members {
         if check(connection, member).await? {
             healthy += 1;
         }

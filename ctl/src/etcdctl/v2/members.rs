@@ -38,7 +38,7 @@ pub struct MemberInfo {
     pub id: String,
     /// Empty until the member has started.
     #[serde(default)]
-    name: String,
+    pub(super) name: String,
     #[serde(default, rename = "peerURLs")]
     peer_urls: Vec<String>,
     #[serde(default, rename = "clientURLs")]

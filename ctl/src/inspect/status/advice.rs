@@ -50,6 +50,11 @@ fn facts(cluster: &ClusterStatus, now_s: i64) -> Facts<u64> {
     }
     for seen in &cluster.members {
         let (id, is_learner) = (seen.member.id, seen.member.is_learner);
+        let placement = cluster.placement(seen);
+        facts.replicas.extend(placement.is_replica.then_some(id));
+        if !is_learner {
+            facts.voter_zones.push(Some(placement.zone).filter(|zone| health::is_zone_name(zone)));
+        }
         let Some(status) = seen.answer() else {
             if Liveness::of(seen, cluster) != Liveness::Down {
                 continue;
@@ -119,6 +124,7 @@ fn lines(finding: Finding<u64>, cluster: &ClusterStatus) -> Vec<String> {
         Finding::NoJoinProof(id) => vec![health::join_proof_advice(&name(id))],
         Finding::OpenPort(id, ports) => vec![ports.advice(&name(id))],
         Finding::NoBackup(missing) => vec![missing.advice().to_owned()],
+        Finding::CriticalZone(zone) => vec![zone.advice()],
         Finding::NoQuorum(_) => vec![no_quorum(cluster)],
         Finding::DifferentClusters(ids) => vec![different_clusters(&ids, cluster)],
         Finding::WrongSize(size) => vec![wrong_size(size, when)],
@@ -140,7 +146,7 @@ fn lines(finding: Finding<u64>, cluster: &ClusterStatus) -> Vec<String> {
             alarms.chain(quotas.into_iter().map(|(id, usage)| quota(&name(id), usage))).collect()
         }
         Finding::UnreachableVoters(ids) | Finding::UnreachableLearners(ids) => {
-            ids.into_iter().filter_map(|id| absence(member(id)?, can_commit)).collect()
+            ids.into_iter().filter_map(|id| absence(member(id)?, cluster, can_commit)).collect()
         }
         Finding::RemoteCondition(id, line) => vec![format!("{}: {line}", name(id))],
         Finding::ImpairedVoter(id, impairment) | Finding::ImpairedLearner(id, impairment) => {
@@ -183,7 +189,7 @@ fn no_quorum(cluster: &ClusterStatus) -> String {
 
 /// The advice for a member that does not respond at its client URL, and is not known to be down.
 fn out_of_reach(seen: &MemberStatus, cluster: &ClusterStatus) -> Option<String> {
-    if is_impaired(seen, cluster) {
+    if is_impaired(seen, cluster) || cluster.placement(seen).is_tiebreaker {
         return None;
     }
     let (name, liveness) = (seen.name(), Liveness::of(seen, cluster));
@@ -304,12 +310,15 @@ fn largest_prefixes(KeyUsage { v3, v2 }: &KeyUsage) -> Option<String> {
     })
 }
 
-fn absence(seen: &MemberStatus, can_remove: bool) -> Option<String> {
+fn absence(seen: &MemberStatus, cluster: &ClusterStatus, can_remove: bool) -> Option<String> {
     let (name, id) = (seen.name(), seen.member.id);
     let removal = if can_remove { format!(", or run member remove {id:x}") } else { String::new() };
     match &seen.status {
         Some(Ok(_)) => None,
         _ if seen.other_cluster.is_some() => None,
+        None if cluster.placement(seen).is_tiebreaker => {
+            Some(format!("{name} is unreachable: start it{removal}"))
+        }
         None => Some(format!("{name} has never started: start it{removal}")),
         Some(Err(why)) => Some(format!("{name} is unreachable: start it{removal} ({why})")),
     }

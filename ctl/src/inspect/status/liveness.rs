@@ -23,10 +23,14 @@ impl Liveness {
         if seen.answer().is_some() {
             return Self::Responding;
         }
-        if seen.status.is_none() || seen.other_cluster.is_some() {
+        // A tiebreaker publishes no client URL.
+        let has_not_started = seen.status.is_none() && !cluster.placement(seen).is_tiebreaker;
+        if has_not_started || seen.other_cluster.is_some() {
             return Self::Down;
         }
-        let views: Vec<Self> = cluster.members.iter().map(|peer| view_of(peer, seen)).collect();
+        let is_plain_learner = seen.member.is_learner && !cluster.placement(seen).is_replica;
+        let views = cluster.members.iter().map(|peer| view_of(peer, seen, is_plain_learner));
+        let views: Vec<Self> = views.collect();
         if views.contains(&Self::SeenByPeer) {
             return Self::SeenByPeer;
         }
@@ -41,7 +45,7 @@ impl Liveness {
 }
 
 /// What the findings of `peer` say about `subject`.
-fn view_of(peer: &MemberStatus, subject: &MemberStatus) -> Liveness {
+fn view_of(peer: &MemberStatus, subject: &MemberStatus, is_plain_learner: bool) -> Liveness {
     let Some(Ok(findings)) = &peer.findings else { return Liveness::Unknown };
     let reports = |kind: FindingKind| {
         findings
@@ -51,7 +55,7 @@ fn view_of(peer: &MemberStatus, subject: &MemberStatus) -> Liveness {
     if reports(FindingKind::UnreachableVoter) || reports(FindingKind::UnreachableLearner) {
         return Liveness::Down;
     }
-    if subject.member.is_learner {
+    if is_plain_learner {
         // A learner that responds always has one of these findings.
         let has_responded =
             reports(FindingKind::Promotable) || reports(FindingKind::ImpairedLearner);

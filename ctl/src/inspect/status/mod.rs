@@ -57,11 +57,10 @@ impl Status {
             context.printer.flush()?;
             if !self.watch {
                 let mut cluster = found?;
-                // A limit that takes effect is shown, but the cluster is healthy.
                 for findings in
                     cluster.members.iter_mut().flat_map(|seen| seen.findings.iter_mut().flatten())
                 {
-                    findings.retain(|finding| finding.kind != FindingKind::Limit.as_str());
+                    findings.retain(|finding| !FindingKind::is_only_a_note(&finding.kind));
                 }
                 let advice = advise(&cluster, now_s());
                 return if advice.is_empty() { Ok(()) } else { Err(Failure::AlreadyReported) };

@@ -9,7 +9,9 @@ use api::etcdserverpb::{
     RangeRequest, ResponseHeader, StatusRequest, StatusResponse,
 };
 use client::CallError;
-use client::details::{BackupReport, Details, DetailsRequest, FindingsRequest, ReportedFinding};
+use client::details::{
+    BackupReport, Details, DetailsRequest, FindingsRequest, MemberPlacement, ReportedFinding,
+};
 use client::member_version;
 use client::usage::{DEPTH_DEFAULT, LIMIT_DEFAULT, UsageRequest, UsageResponse, UsageV2Request};
 use futures::future::{join, join_all, select_all};
@@ -361,6 +363,18 @@ impl MemberStatus {
 }
 
 impl ClusterStatus {
+    /// The zone and role of `seen`: from the member itself if it has responded, and otherwise from its peers.
+    pub fn placement(&self, seen: &MemberStatus) -> MemberPlacement {
+        let of_member = |details: &Details| {
+            details.placements.iter().find(|it| it.member == seen.member.id).cloned()
+        };
+        let placement = match &seen.details {
+            Some(own) => of_member(own),
+            None => self.details().find_map(of_member),
+        };
+        placement.unwrap_or_default()
+    }
+
     /// The member that most members report as the leader.
     pub fn leader(&self) -> Option<&MemberStatus> {
         let leader =

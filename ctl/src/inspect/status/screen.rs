@@ -1,6 +1,7 @@
 //! Renders the output of `status`: a summary, one row per member, and the recommended actions.
 
 use client::member_version;
+use client::printable::escape;
 
 use super::liveness::Liveness;
 use super::poller::{ClusterStatus, MemberStatus};
@@ -8,8 +9,18 @@ use crate::etcdctl::alarm;
 use crate::output::{Align, columns, size, time_left};
 
 /// New columns go last, because scripts read this table.
-const TITLES: [&str; 9] =
-    ["MEMBER", "ROLE", "VERSION", "SIZE", "IN USE", "BEHIND", "CERTIFICATE", "ENDPOINT", "QUORATE"];
+const TITLES: [&str; 10] = [
+    "MEMBER",
+    "ROLE",
+    "VERSION",
+    "SIZE",
+    "IN USE",
+    "BEHIND",
+    "CERTIFICATE",
+    "ENDPOINT",
+    "QUORATE",
+    "ZONE",
+];
 
 const FORWARDED_NOTE: &str =
     "Note: only the --endpoints respond, not the client URLs, as through a tunnel or NAT\n";
@@ -55,18 +66,23 @@ fn sentence(facts: &ClusterStatus) -> String {
     let revisions = answering.clone().filter_map(|status| status.header.as_ref());
     let revision = revisions.map(|header| header.revision).max().unwrap_or_default();
     let leader = facts.leader().map_or("none".to_owned(), MemberStatus::name);
-    let count = answering.count();
+    let tiebreakers = facts.members.iter().filter(|seen| is_running_tiebreaker(seen, facts));
+    let count = answering.count() + tiebreakers.count();
     format!(
         "Cluster {cluster:x}: {count} of {all} members reachable, leader: {leader}, revision {revision}"
     )
 }
 
-fn row(seen: &MemberStatus, facts: &ClusterStatus, now_s: i64) -> [String; 9] {
+fn row(seen: &MemberStatus, facts: &ClusterStatus, now_s: i64) -> [String; 10] {
     let (name, id) = (seen.name(), seen.member.id);
     let endpoint = seen.member.client_ur_ls.join(",");
+    let placement = facts.placement(seen);
+    let zone = escape(placement.zone.as_bytes()).into_owned();
     let Some(status) = seen.answer() else {
         let role = match (seen.other_cluster, &seen.status) {
             (Some(_), _) => "other cluster",
+            _ if is_running_tiebreaker(seen, facts) => "tiebreaker",
+            _ if placement.is_tiebreaker => "unreachable",
             (None, Some(_)) if Liveness::of(seen, facts) == Liveness::SeenByPeer => "running",
             (None, Some(_)) => "unreachable",
             (None, None) => "not started",
@@ -82,12 +98,17 @@ fn row(seen: &MemberStatus, facts: &ClusterStatus, now_s: i64) -> [String; 9] {
             certificate,
             endpoint,
             quorate,
+            zone,
         ];
     };
     let role = if status.leader == id {
         "leader"
+    } else if placement.is_replica {
+        "replica"
     } else if status.is_learner {
         "learner"
+    } else if placement.is_tiebreaker {
+        "tiebreaker"
     } else {
         "follower"
     };
@@ -102,13 +123,19 @@ fn row(seen: &MemberStatus, facts: &ClusterStatus, now_s: i64) -> [String; 9] {
         certificate.unwrap_or_default(),
         endpoint,
         seen.quorate_version().unwrap_or_default(),
+        zone,
     ]
+}
+
+/// A tiebreaker publishes no client URL, so only its peers can tell.
+fn is_running_tiebreaker(seen: &MemberStatus, facts: &ClusterStatus) -> bool {
+    facts.placement(seen).is_tiebreaker && Liveness::of(seen, facts) == Liveness::SeenByPeer
 }
 
 #[cfg(test)]
 mod tests {
     use api::etcdserverpb::{Member, StatusResponse};
-    use client::details::Details;
+    use client::details::{Details, MemberPlacement};
 
     use super::super::advice::advise;
     use super::*;
@@ -138,6 +165,44 @@ Note: members run different Quorate versions (0.6.0, 0.7.0): finish the upgrade
 Nothing to do.
 ";
         assert_eq!(show(&facts, &[], 0), expected);
+    }
+
+    #[test]
+    fn zones_and_roles_are_shown_and_need_no_action() {
+        let placements =
+            [(1, "east"), (2, "west"), (3, "office"), (4, "far")].map(|(member, zone)| {
+                let (is_tiebreaker, is_replica) = (member == 3, member == 4);
+                MemberPlacement { member, zone: zone.to_owned(), is_replica, is_tiebreaker }
+            });
+        let seen = |id: u64| {
+            let is_learner = id == 4;
+            let member = Member { id, name: format!("m{id}"), is_learner, ..Member::default() };
+            if id == 3 {
+                return MemberStatus { member, ..MemberStatus::default() };
+            }
+            MemberStatus {
+                member,
+                status: Some(Ok(StatusResponse {
+                    leader: 1,
+                    is_learner,
+                    ..StatusResponse::default()
+                })),
+                details: Some(Details { placements: placements.to_vec(), ..Details::default() }),
+                findings: Some(Ok(Vec::new())),
+                ..MemberStatus::default()
+            }
+        };
+        let facts =
+            ClusterStatus { members: (1..=4).map(seen).collect(), ..ClusterStatus::default() };
+        assert_eq!(advise(&facts, 0), Vec::<String>::new());
+        let screen = show(&facts, &[], 0);
+        assert!(screen.contains("4 of 4 members reachable"), "{screen}");
+        for (role, zone) in [("leader ", "east"), ("tiebreaker", "office"), ("replica", "far")] {
+            assert!(
+                screen.lines().any(|row| row.contains(role) && row.ends_with(zone)),
+                "{screen}"
+            );
+        }
     }
 
     #[test]

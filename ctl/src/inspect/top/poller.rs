@@ -124,7 +124,10 @@ impl<'a> LoadPoller<'a> {
             listed => listed?.message.members,
         };
         self.members.clear();
-        for member in listed {
+        // A tiebreaker has started, and has neither client URLs nor clients.
+        for member in
+            listed.into_iter().filter(|it| it.name.is_empty() || !it.client_ur_ls.is_empty())
+        {
             let name = match member.name.as_str() {
                 "" => format!("{:x}", member.id),
                 name => escape(name.as_bytes()).into_owned(),

@@ -44,6 +44,7 @@
 {{- $host := printf "$(MY_POD_NAME).%s" (include "quorate.memberDomain" .) -}}
 - {name: MY_POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
 - {name: MY_POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
+- {name: ETCD_ZONE, valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}}
 - {name: MY_STS_NAME, value: {{ quote $name }}}
 - {name: ETCD_NAME, value: $(MY_POD_NAME)}
 - {name: ETCD_DATA_DIR, value: /bitnami/etcd/data}

@@ -40,6 +40,13 @@ spec:
       {{- with .Values.affinity | default (include "quorate.affinity" . | fromYaml) }}
       affinity: {{- include "quorate.render" (list $ .) | nindent 8 }}
       {{- end }}
+      {{- if not .Values.topologySpreadConstraints }}
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector: {{ include "quorate.memberSelector" . | fromYaml | toJson }}
+      {{- end }}
       {{- include "quorate.fields" (list . .Values "nodeSelector" "tolerations" "topologySpreadConstraints" "priorityClassName"
         "schedulerName" "runtimeClassName" "shareProcessNamespace" "hostAliases") | indent 6 }}
       {{- if or .Values.volumePermissions.enabled .Values.initContainers }}

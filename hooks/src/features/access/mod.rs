@@ -113,5 +113,5 @@ pub fn lacks_authentication(unit: &Unit, facts: &Facts) -> Result<bool, Error> {
 
 fn is_serving(peer: &PeerRelation, agent: &AgentStatus) -> bool {
     let is_own = |id: String| agent.continues(&id);
-    agent.is_ready && !agent.is_learner && peer.current_cluster_id().is_none_or(is_own)
+    agent.is_ready && !agent.is_plain_learner() && peer.current_cluster_id().is_none_or(is_own)
 }

@@ -88,7 +88,8 @@ fn run_schedule(
     };
     quoratectl.log_in(facts, &settings.client_url)?;
     execute::run(unit, &quoratectl, &schedule, state)?;
-    let Some(agent) = outcome.agent.as_ref().filter(|agent| agent.is_ready && !agent.is_learner)
+    let Some(agent) =
+        outcome.agent.as_ref().filter(|agent| agent.is_ready && !agent.is_plain_learner())
     else {
         return Ok(());
     };

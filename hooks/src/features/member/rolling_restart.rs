@@ -25,6 +25,10 @@ impl Executor<'_> {
             let line = TlsText::AwaitingAnyCertificate.to_string();
             return Ok(outcome.hindered_by((Status::Waiting, line)));
         }
+        // The voters do not depend on a replica, and must not wait for a lock that a distant one holds.
+        if self.facts.agent.as_ref().is_some_and(|agent| agent.is_replica) {
+            return self.switch_without_lock(run, wanted, Step::RollingRestart, outcome);
+        }
         match restart::request_lock(self.unit, &mut self.stored.restart_wait)? {
             RestartLock::NotNeeded => {
                 self.switch_without_lock(run, wanted, Step::RollingRestart, outcome)

@@ -55,7 +55,7 @@ impl Executor<'_> {
         }
         if let Some(peer) = &self.facts.peer
             && let Some(change) = self.change(settings, wanted)
-            && let Some(unit) = trial::failed_at(peer, &change)
+            && let Some(unit) = trial::failed_at(peer, &change, |it| self.facts.is_replica(it))
         {
             return Ok(ChangeVerdict::Refuse(self.failed_elsewhere(wanted, &unit.to_string())));
         }

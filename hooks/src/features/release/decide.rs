@@ -126,5 +126,6 @@ pub(super) fn pause(facts: &Facts, run: &Run, release: &str) -> PauseVerdict {
 }
 
 fn failed_at(facts: &Facts, run: &Run, release: &str) -> Option<UnitName> {
-    trial::failed_at(facts.peer.as_ref()?, &trial::name(release, &run.settings.options))
+    let change = trial::name(release, &run.settings.options);
+    trial::failed_at(facts.peer.as_ref()?, &change, |unit| facts.is_replica(unit))
 }

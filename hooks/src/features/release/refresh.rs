@@ -1,6 +1,6 @@
 //! The operator's control over a change of release: a check before it, and pauses between units.
 //!
-//! With option `pause-after-unit-refresh`, the unit with the highest number changes its release first. The other units
+//! With option `pause-after-unit-refresh`, the voter with the highest number changes its release first. The other units
 //! keep their release, but still follow option changes. Three keys in the units' peer databags coordinate them:
 //!
 //! | key | value |
@@ -52,12 +52,19 @@ pub(crate) fn pause_verdict(facts: &Facts, wanted: &str) -> PauseVerdict {
         Ok(Pause::First | Pause::All) => {}
     }
     let bags = staying(facts);
-    let Some(highest_unit) = bags.keys().map(|unit| unit.number()).max() else {
+    let Some(highest_unit) = voters(facts).keys().map(|unit| unit.number()).max() else {
         return PauseVerdict::Proceed;
     };
     let resumed = bags.values().filter_map(|bag| resumed_from(bag, wanted));
-    let lowest_allowed = resumed.fold(highest_unit, u32::min);
-    if facts.unit.number() >= lowest_allowed {
+    let resumed = resumed.min();
+    let lowest_allowed = resumed.map_or(highest_unit, |from| from.min(highest_unit));
+    // Replicas restart without the lock, so they go last.
+    let has_turn = if facts.is_replica(&facts.unit) {
+        resumed == Some(0)
+    } else {
+        facts.unit.number() >= lowest_allowed
+    };
+    if has_turn {
         return PauseVerdict::Proceed;
     }
     let text =
@@ -120,8 +127,10 @@ impl Resumption {
     /// One line if nothing is paused, or the units that went first do not run the release in a healthy cluster.
     pub fn decide(facts: &Facts) -> Result<Self, ResumeError> {
         let pause = facts.pause.clone()?;
-        let bags = staying(facts);
-        let mut paused = bags.iter().filter_map(|(unit, bag)| Some((*unit, bag.get(PAUSED)?)));
+        let (all, bags) = (staying(facts), voters(facts));
+        // A replica that is down would stay paused, so replicas have a turn only when no voter waits.
+        let waiting = if bags.values().any(|bag| bag.contains_key(PAUSED)) { &bags } else { &all };
+        let mut paused = waiting.iter().filter_map(|(unit, bag)| Some((*unit, bag.get(PAUSED)?)));
         let (next, release) = paused.next_back().ok_or(ResumeError::NotPaused)?;
         for (unit, bag) in &bags {
             let runs_release = bag.get(RELEASE) == Some(release);
@@ -137,7 +146,7 @@ impl Resumption {
             return Err(ResumeError::Unhealthy { problem });
         }
         let mut units = vec![next.clone()];
-        if pause == Pause::All {
+        if pause == Pause::All && bags.contains_key(next) {
             return Ok(Self { release: release.clone(), units, from: next.number() });
         }
         units.extend(paused.rev().map(|(unit, _)| unit.clone()));
@@ -160,6 +169,13 @@ fn staying(facts: &Facts) -> BTreeMap<&UnitName, &BTreeMap<String, String>> {
     bags.filter(|(unit, _)| facts.stays(unit)).collect()
 }
 
+/// [`staying`] without the replicas, which hold up no refresh.
+fn voters(facts: &Facts) -> BTreeMap<&UnitName, &BTreeMap<String, String>> {
+    let mut bags = staying(facts);
+    bags.retain(|unit, _| !facts.is_replica(unit));
+    bags
+}
+
 fn resumed_from(bag: &BTreeMap<String, String>, release: &str) -> Option<u32> {
     let (resumed, number) = bag.get(RESUMED)?.split_once(' ')?;
     if resumed != release {
@@ -174,16 +190,16 @@ pub fn obstacles(facts: &Facts) -> Vec<String> {
     let members = facts.agent.as_ref().map(|agent| agent.members.as_slice()).unwrap_or_default();
     if !members.is_empty() {
         for (unit, is_dying) in facts.goal.iter().flatten() {
-            let is_voter =
-                members.iter().any(|one| one.name == unit.member_name() && !one.is_learner);
+            let has_joined =
+                members.iter().any(|one| one.name == unit.member_name() && !one.is_plain_learner());
             if *is_dying {
                 lines.push(format!("{unit} is being removed: wait until it is gone"));
-            } else if !is_voter {
+            } else if !has_joined {
                 lines.push(format!("{unit} has not joined yet: wait until it is active"));
             }
         }
     }
-    let bags = staying(facts);
+    let bags = voters(facts);
     let mut releases: Vec<_> = bags.values().filter_map(|bag| bag.get(RELEASE)).collect();
     releases.dedup();
     if releases.len() > 1 || bags.values().any(|bag| bag.contains_key(PAUSED)) {

@@ -1,5 +1,6 @@
 //! Errors in the member's options. Each message is one line that names the option and the fix.
 
+use super::placement::VOTERS_MAX;
 use super::values::{OptionTypeError, shown};
 use super::{ELECTION_MS_MAX, EXTRA_ARGS_BYTES_MAX, GRACE_S_MAX, QUOTA_BYTES_MIN};
 
@@ -67,6 +68,29 @@ pub enum OptionError {
     InvalidRetention {
         /// The configured value.
         given: String,
+    },
+    /// A word of `zones` is not `UNIT=ZONE`, or repeats a unit.
+    #[error("option zones has `{}`: use each unit once, as in etcd/0=east", shown(given))]
+    InvalidZonePair {
+        /// The word.
+        given: String,
+    },
+    /// The value cannot name a zone.
+    #[error("option {name} is `{}`: use one line with the name of a zone", shown(given))]
+    InvalidZone {
+        /// The option's name.
+        name: &'static str,
+        /// The configured value.
+        given: String,
+    },
+    /// A tiebreaker never keeps leadership.
+    #[error("options leader-zone and tiebreaker-zone are equal: use different zones")]
+    LeaderInTiebreakerZone,
+    /// `max-voters` is negative or too large.
+    #[error("option max-voters is {given}: use a value from 0 to {VOTERS_MAX}")]
+    VotersOutOfRange {
+        /// The configured value.
+        given: i64,
     },
     /// `tls-grace` is negative or too long.
     #[error("option tls-grace is {given}: use a value from 0 to {GRACE_S_MAX} seconds")]

@@ -3,6 +3,7 @@
 mod earlier;
 mod error;
 pub mod extra_sans;
+mod placement;
 pub mod source;
 pub(crate) mod values;
 
@@ -15,6 +16,7 @@ use serde::{Deserialize, Serialize};
 use values::{boolean, int, text};
 
 pub use error::OptionError;
+pub use placement::PlacementOptions;
 pub use values::OptionTypeError;
 
 /// The default of `auto-compaction-retention`.
@@ -64,7 +66,7 @@ const OWN_FLAGS: [&str; 17] = [
 ];
 
 /// Flags that are set through an option, each with that option's name.
-const OPTION_FLAGS: [(&str, &str); 20] = [
+const OPTION_FLAGS: [(&str, &str); 24] = [
     ("audit-log", "audit-log"),
     ("auto-compaction-mode", "auto-compaction-mode"),
     ("auto-compaction-retention", "auto-compaction-retention"),
@@ -73,6 +75,10 @@ const OPTION_FLAGS: [(&str, &str); 20] = [
     ("listen-client-urls", "port or bind-to-all-interfaces"),
     ("listen-peer-urls", "management-port or bind-to-all-interfaces"),
     ("quota-backend-bytes", "quota-backend-bytes"),
+    ("leader-priority", "leader-zone or tiebreaker-zone"),
+    ("max-voters", "max-voters"),
+    ("replica", "max-voters"),
+    ("zone", "zones"),
     ("cert-file", "tls"),
     ("key-file", "tls"),
     ("trusted-ca-file", "client-cert-auth"),
@@ -118,6 +124,9 @@ pub struct Options {
     /// `audit-log`: write an audit log file.
     #[serde(default)]
     pub is_audited: bool,
+    /// The options for zones and roles.
+    #[serde(default, skip_serializing_if = "PlacementOptions::is_unset")]
+    pub placement: PlacementOptions,
     /// `extra-args`, split into words.
     pub extra_args: Vec<String>,
 }
@@ -146,6 +155,7 @@ impl Options {
             tls_grace_s: grace(config)?,
             is_client_cert_demanded: boolean(config, "client-cert-auth", false)?,
             is_audited: boolean(config, "audit-log", true)?,
+            placement: PlacementOptions::read(config)?,
             extra_args: extra_args(&text(config, "extra-args", "")?)?,
         };
         options.check().map(|()| options)

@@ -16,6 +16,7 @@ pub(crate) enum UnitText<'a> {
     Joining { reason: &'a str },
     Diverged { service: &'a str },
     CatchingUp,
+    Replica,
     Starting { reason: &'a str },
     CannotStart { reason: &'a str, service: &'a str },
     Rejoining,
@@ -44,6 +45,7 @@ impl fmt::Display for UnitText<'_> {
                 let word = if verdict == Verdict::Down { "Down" } else { "Degraded" };
                 write!(f, "{word} with {}: {reason}", known_peers(voters))
             }
+            Self::Replica => f.write_str("this unit is a read replica"),
             Self::Joining { reason: "" } => f.write_str("joining"),
             Self::Joining { reason } => {
                 write!(

@@ -104,7 +104,7 @@ fn unit(names: &Names) -> Texts {
     let service = &format!("quorate-{}.service", names.unit.member_name());
     variants!(UnitText {
         Active: VotersWithoutUnit(&names.units), VotersWithoutUnit(&names.units[..1]), UnusedStorage { storage },
-            ArchivedData { archive: &names.path }, GoalStateFails;
+            ArchivedData { archive: &names.path }, GoalStateFails, Replica;
         Waiting: OtherNotReady { unit: &names.unit }, Joining { reason }, CatchingUp, NotResponding { service };
         Maintenance: Starting { reason }, Rejoining, Removed;
         Blocked: CannotStart { reason, service }, Diverged { service }, ServiceDown { service }, LeftWithStorage { unit: &names.unit },
@@ -197,6 +197,8 @@ fn options(names: &Names) -> Texts {
                 HeartbeatOutOfRange { given, low: 10, high: 10_000 },
                 ElectionTimeoutOutOfRange { given: 100_000, least: 50_000 }, QuotaTooSmall { given: 1000 },
                 UnknownCompactionMode { given: text() }, InvalidRetention { given: text() }, GraceOutOfRange { given },
+                InvalidZonePair { given: text() }, InvalidZone { name: "tiebreaker-zone", given: text() }, LeaderInTiebreakerZone,
+                VotersOutOfRange { given },
                 UnknownPause { given: text() }, ExtraArgsTooLong { bytes: 100_000 },
                 SpecialCharacter { character: '\u{1f}' }, NotAFlag { word: text() }, ReservedFlag { flag: flag() },
                 FlagHasOption { flag: "listen-peer-urls".to_owned(), option: "management-port or bind-to-all-interfaces" },

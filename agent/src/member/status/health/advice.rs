@@ -86,6 +86,7 @@ fn message(
         Finding::NoJoinProof(_) => health::join_proof_advice(name),
         Finding::OpenPort(_, ports) => ports.advice(name),
         Finding::NoBackup(missing) => missing.advice().to_owned(),
+        Finding::CriticalZone(zone) => zone.advice(),
         Finding::WrongSize(size) => wrong_size(*size),
         Finding::QuotaLow(_, usage) => format!(
             "database is at {}% of its quota: delete keys and compact, or raise --quota-backend-bytes",
@@ -208,6 +209,7 @@ mod tests {
                 FindingKind::MemoryLow => ("member b may run out of memory", "raise"),
                 FindingKind::Certificate => ("member b", "replace it"),
                 FindingKind::Limit => ("member b", "quoratectl limit list"),
+                FindingKind::CriticalZone => ("zone east has 2 of 3", "three zones"),
                 FindingKind::Promotable => ("learner b", "member promote 2"),
                 FindingKind::NoJoinProof => ("member b", "--join-password-file"),
                 FindingKind::OpenPort => ("ports of member b", "enable authentication"),

@@ -7,7 +7,7 @@ use api::etcdserverpb::AlarmType;
 use futures::FutureExt;
 use futures::future::join_all;
 use health::{Facts, Finding, Impairment, MissingBackup, Progress, Validity, VoterState};
-use raft::{MemberInfo, OperationKind, VotingStatus};
+use raft::{MemberInfo, OperationKind};
 use store::MemberId;
 use tokio::time::timeout;
 
@@ -22,6 +22,9 @@ use crate::member::status::transfers;
 /// How long the report requests wait for the commit. Its entry gives every disk a write, without which a hung disk of an
 /// idle member goes unnoticed. A commit that takes longer has long reached the members that it can reach.
 const COMMIT_HEAD_START: Duration = Duration::from_millis(500);
+
+/// The voters survey the cluster before they stop, and must not wait long for a replica.
+const REPLICA_REPORT_MAX: Duration = Duration::from_secs(1);
 
 /// The timeout of the read that stands in for the commit on a member that takes no writes.
 const READ_TIMEOUT: Duration = Duration::from_secs(2);
@@ -79,7 +82,7 @@ impl Survey {
         let commit = check_commit(member).shared();
         let reports = async {
             let _ = timeout(COMMIT_HEAD_START, commit.clone()).await;
-            join_all(infos.iter().map(|info| fetch_report(member, info.id))).await
+            join_all(infos.iter().map(|info| fetch_report(member, info))).await
         };
         let (commit, reports) = tokio::join!(commit.clone(), reports);
         let members = infos
@@ -183,6 +186,10 @@ impl SurveyedMember {
     }
 
     fn add_to(&self, facts: &mut Facts<NamedMember>, named: NamedMember, is_own: bool) {
+        facts.replicas.extend(self.info.is_replica.then(|| named.clone()));
+        if self.info.votes {
+            facts.voter_zones.push(self.info.zone().map(str::to_owned));
+        }
         let (unreachable, impaired) = if self.info.votes {
             (&mut facts.unreachable_voters, &mut facts.impaired_voters)
         } else {
@@ -235,8 +242,7 @@ async fn check_commit(member: &Member) -> CommitCheck {
             return CommitCheck::Skipped;
         }
     }
-    let is_voter = member.voting_status() == VotingStatus::Voter;
-    if is_voter && member.is_open() && member.disk_has_space() {
+    if member.voting_status().serves_all() && member.is_open() && member.disk_has_space() {
         return CommitCheck::Passed;
     }
     // The readiness check has proposed nothing, so only a read can show that there is a quorum.
@@ -249,11 +255,16 @@ async fn check_commit(member: &Member) -> CommitCheck {
 }
 
 /// Skips a member that is known to be down, so that it does not delay every survey.
-async fn fetch_report(member: &Member, id: MemberId) -> ReportOutcome {
+async fn fetch_report(member: &Member, info: &MemberInfo) -> ReportOutcome {
+    let id = info.id;
     if member.is_alive(id) == Some(false) && member.node.peer_condition(id).is_none() {
         return ReportOutcome::Unreachable;
     }
-    report::ask(member, id).await
+    let asking = report::ask(member, id);
+    if info.is_replica && id != member.node.member_id() {
+        return timeout(REPLICA_REPORT_MAX, asking).await.unwrap_or(ReportOutcome::Unreachable);
+    }
+    asking.await
 }
 
 /// The facts that need no other member.

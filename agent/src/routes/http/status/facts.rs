@@ -57,6 +57,12 @@ pub struct MemberFacts {
     pub is_leader: bool,
     /// Whether the member is a voter.
     pub votes: bool,
+    /// Whether the member is a read replica.
+    pub is_replica: bool,
+    /// Whether the member is a voter of priority 0.
+    pub is_tiebreaker: bool,
+    /// The member's zone, if it is known.
+    pub zone: Option<String>,
     /// The member's client URL.
     pub client_url: Option<String>,
     /// The member's status report, or why there is none.
@@ -88,6 +94,9 @@ impl Facts {
                 is_own: one.info.id == member.node.member_id(),
                 is_leader: status.leader == Some(one.info.id),
                 votes: one.info.votes,
+                is_replica: one.info.is_replica,
+                is_tiebreaker: one.info.is_tiebreaker(),
+                zone: one.info.zone().map(str::to_owned),
                 client_url: one.info.client_urls.first().cloned(),
                 behind: one.entries_behind,
                 silent_s: silence.and_then(|ago| ago.as_secs().try_into().ok()),

@@ -20,7 +20,12 @@ pub fn section(page: &mut Html, facts: &Facts) {
         if member.answer == ReportOutcome::Unreachable {
             last_seen(page, member, facts.now_s);
         }
-        address(page, member);
+        if let Some(zone) = &member.zone {
+            page.markup("<dt>Zone</dt><dd><bdi>").text(zone).markup("</bdi></dd>");
+        }
+        if !member.is_tiebreaker {
+            address(page, member);
+        }
         page.markup("</dl></li>");
     }
     page.markup("</ul></section>");
@@ -30,7 +35,9 @@ pub fn section(page: &mut Html, facts: &Facts) {
 fn state(page: &mut Html, member: &MemberFacts) {
     page.markup("<p>").markup(match (member.is_leader, member.votes) {
         (true, _) => "<strong>Leader</strong>, ",
+        (false, true) if member.is_tiebreaker => "Tiebreaker, ",
         (false, true) => "Follower, ",
+        (false, false) if member.is_replica => "Replica (non-voting), ",
         (false, false) => "Learner (non-voting), ",
     });
     page.markup(match &member.answer {

@@ -11,6 +11,7 @@ pub use self::join::{
 };
 use crate::model::controller_config::ControllerConfig;
 use crate::model::observers::Observers;
+use crate::model::placement::Placement;
 use crate::peer::{Dialer, PeerListener};
 
 /// The settings of one member; names follow etcd's flags.
@@ -58,6 +59,8 @@ pub struct Config {
     pub strict_reconfig_check: bool,
     /// While this member is sick, it steers its clients to the other members.
     pub sheds_clients: bool,
+    /// The member's zone, leader priority and role.
+    pub placement: Placement,
     /// The location of the raft log and the batching of database commits.
     pub disk: DiskSettings,
     /// Maximum number of learners.

@@ -124,6 +124,7 @@ mod tests {
             is_learner: false,
             votes: true,
             is_to_vote: true,
+            ..MemberInfo::default()
         };
         let members = [member(1, "a", "http://127.0.0.1:1"), member(2, "b", "http://127.0.0.1:2")];
         let mut config = config(&plan, Path::new("/var/lib/data"), listener, &url);

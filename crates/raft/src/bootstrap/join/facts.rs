@@ -23,6 +23,7 @@ use crate::bootstrap::initial::{
 use crate::bootstrap::recovery::stored_history;
 use crate::model::marker::{self, HexId, Marker, ProcessIdentity};
 use crate::model::owner::{Owner, tokens_differ};
+use crate::model::placement::WantedRole;
 use crate::model::surroundings::Sighting;
 use crate::model::url::PeerAddress;
 use crate::model::witness::WitnessReading;
@@ -338,7 +339,8 @@ impl JoinProcedure<'_> {
             boot.restore.as_ref().filter(|restore| restore.is_due).map(|restore| restore.offer);
         let (agent, token) = (boot.agent.clone(), boot.token.clone());
         let lacks_log_disk = facts.marks.has_lost_log_disk;
-        let presence = Presence { agent, token, holding, restores, lacks_log_disk };
+        let is_replica = self.config.placement.role == WantedRole::Replica;
+        let presence = Presence { agent, token, holding, restores, lacks_log_disk, is_replica };
         self.discovery_server
             .show(facts.identity.map_or(0, |identity| identity.cluster_id), presence);
     }

@@ -88,6 +88,17 @@ pub(super) fn absentee(
     None
 }
 
+/// The platform's sizes count voters. This adds the replicas that respond, so that none stands in for a silent voter.
+fn with_replicas(platform: &Platform, answers: &[SeedResponse]) -> Platform {
+    let replicas = answers.iter().filter(|answer| answer.is_replica());
+    let count = distinct(replicas.filter_map(SeedResponse::agent)).len();
+    Platform {
+        desired_size: platform.desired_size.map(|size| size + count),
+        bootstrap_size: platform.bootstrap_size.map(|size| size + count),
+        ..platform.clone()
+    }
+}
+
 /// Returns a silent seed, which may be a member that nobody present knows of: a survivor may have missed its join,
 /// and the witness learns of a join only afterwards. Seeds can be out of date, so a known size takes precedence.
 pub(super) fn absent_seed(silent: Option<&PeerAddress>, platform: &Platform) -> Option<Absentee> {
@@ -148,6 +159,8 @@ pub(super) enum LossVerdict {
     /// Too few members have data for a quorum and this one has the newest log, but the named member may still have
     /// data.
     Await(String),
+    /// Too few members have data for a quorum, and the named replica has a newer log than any voter.
+    LeaveToOperator(String),
     /// Every member answers, too few have data for a quorum, and this member has the newest log.
     Recover,
 }
@@ -158,24 +171,33 @@ enum PeerData {
     Lost,
     /// The member with this ID runs without a quorum. Its log is older, or equal and its ID is not higher.
     NotAhead(u64),
+    /// The peer is a replica without a quorum, and its log is newer.
+    ReplicaAhead,
     /// The peer has a quorum or a newer log, or its data cannot be compared.
     MayBeAhead,
 }
 
 impl LeaderlessMember {
     pub(super) fn verdict(&self, answers: &[SeedResponse], platform: &Platform) -> LossVerdict {
-        let mut holders = BTreeSet::from([self.member]);
+        let (mut holders, mut newer_replica) = (BTreeSet::from([self.member]), None);
         for answer in answers {
             match self.compare(answer) {
                 PeerData::Lost => {}
                 PeerData::NotAhead(member) => {
                     holders.insert(member);
                 }
+                PeerData::ReplicaAhead => {
+                    let last = answer.running().and_then(|peer| peer.last);
+                    newer_replica = newer_replica.max(answer.agent().map(|it| (last, &it.name)));
+                }
                 PeerData::MayBeAhead => return LossVerdict::Stay,
             }
         }
         if VoterSet::joint(&self.voters).is_quorum(|id| holders.contains(*id)) {
             return LossVerdict::Stay;
+        }
+        if let Some((_, replica)) = newer_replica {
+            return LossVerdict::LeaveToOperator(replica.clone());
         }
         let mut presences = answers.iter().filter_map(|answer| answer.presence.as_ref());
         if let Some(peer) = presences.find(|presence| presence.lacks_log_disk) {
@@ -204,6 +226,10 @@ impl LeaderlessMember {
         if answer.found.cluster != self.cluster || peer.has_quorum {
             return PeerData::MayBeAhead;
         }
+        if answer.is_replica() {
+            let is_ahead = peer.last > Some(self.last);
+            return if is_ahead { PeerData::ReplicaAhead } else { PeerData::NotAhead(member) };
+        }
         if (peer.last, member) > (Some(self.last), self.member) {
             return PeerData::MayBeAhead;
         }
@@ -212,6 +238,7 @@ impl LeaderlessMember {
 
     /// A member or seed that does not respond and may still have data.
     fn absent_holder(&self, answers: &[SeedResponse], platform: &Platform) -> Option<Absentee> {
+        let platform = &with_replicas(platform, answers);
         let present: Vec<&ProcessIdentity> =
             answers.iter().filter_map(SeedResponse::agent).chain([&self.agent]).collect();
         let running = answers.iter().filter(|answer| answer.running().is_some());

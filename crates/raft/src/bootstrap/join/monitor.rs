@@ -221,6 +221,14 @@ impl BootMonitor {
                          have data; start it, or run quorate admin recover if its disk is lost"
                     ))
                 }
+                Some(LossVerdict::LeaveToOperator(replica))
+                    if debounce.has_lasted(&replica, limit) =>
+                {
+                    Some(format!(
+                        "no quorum, and no automatic recovery because the replica {replica} has the newest data; \
+                         run quorate admin recover there"
+                    ))
+                }
                 _ => None,
             };
             self.controller_config.waits.set_advised("quorum_loss", Advice::Recover, wait);
@@ -281,7 +289,8 @@ impl BootMonitor {
         seeds.extend(members.iter().chain(&witnessed).flat_map(|member| member.peer_urls.clone()));
         let (mut answers, silent) =
             probe_all(&shared.local.dialer, &seeds, &[], None, PROBE_TIMEOUT).await;
-        let Presence { agent, token, holding: DiskState::Running(own), .. } = shared.presence()
+        let Presence { agent, token, holding: DiskState::Running(own), is_replica, .. } =
+            shared.presence()
         else {
             return None;
         };
@@ -290,7 +299,7 @@ impl BootMonitor {
             peer.found.cluster == cluster || !tokens_differ(peer_token, token.as_ref())
         });
         loss::add_listed_urls(&mut answers, cluster, &shared.members());
-        let last = own.last?;
+        let (last, name) = (own.last?, agent.name.clone());
         let voters = shared.membership().get_joint_config().clone();
         let own = LeaderlessMember {
             cluster,
@@ -302,7 +311,10 @@ impl BootMonitor {
             witnessed,
             silent_seed: self.boot.silent_seed(&silent),
         };
-        Some(own.verdict(&answers, &self.controller_config.platform.borrow()))
+        Some(match own.verdict(&answers, &self.controller_config.platform.borrow()) {
+            LossVerdict::Recover if is_replica => LossVerdict::LeaveToOperator(name),
+            verdict => verdict,
+        })
     }
 }
 

@@ -53,6 +53,10 @@ impl SeedResponse {
         }
     }
 
+    pub(super) fn is_replica(&self) -> bool {
+        self.presence.as_ref().is_some_and(|presence| presence.is_replica)
+    }
+
     pub(super) fn is_empty(&self) -> bool {
         matches!(self.holding(), Some(DiskState::Empty { .. }))
     }

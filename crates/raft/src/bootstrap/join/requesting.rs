@@ -16,6 +16,7 @@ use crate::model::join_request::{
 };
 use crate::model::marker::ProcessIdentity;
 use crate::model::milestone::Milestone;
+use crate::model::placement::WantedRole;
 use crate::model::url_match::{DNS_WAIT, match_urls};
 use crate::model::waits::Advice;
 use crate::peer::is_refusal;
@@ -61,7 +62,9 @@ impl JoinProcedure<'_> {
             peer_urls: own.peer_urls.clone(),
             client_urls: self.settings.client_urls.clone(),
             incarnation: self.incarnation(&directory)?,
-            kind: if is_listed(&own.peer_urls, answers) {
+            kind: if self.config.placement.role == WantedRole::Replica {
+                JoinRequestKind::Replica
+            } else if is_listed(&own.peer_urls, answers) {
                 JoinRequestKind::ReplaceSelf
             } else {
                 JoinRequestKind::Join
@@ -353,6 +356,7 @@ mod tests {
                 history: None,
             },
             presence: Some(Presence {
+                is_replica: false,
                 agent: identity("voter"),
                 token: None,
                 holding,

@@ -2,7 +2,6 @@
 //!
 //! Both the member's restrictions and the judge's orders end here, so that only one transfer runs at a time.
 
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use api::Error;
@@ -12,9 +11,10 @@ use store::MemberId;
 use tokio::sync::mpsc;
 use tokio::time::sleep;
 
+use super::handover::carry_out;
 use crate::consensus::Shared;
 use crate::model::condition::thresholds::SAMPLE_PAUSE;
-use crate::model::condition::verdict::{Handover, HandoverCause};
+use crate::model::condition::verdict::Handover;
 use crate::model::participation::{Action, Restriction, Verdict};
 use crate::peer::CAN_LEAD;
 
@@ -69,7 +69,7 @@ pub(super) async fn resign_when_due(shared: &Shared, mut orders: mpsc::Receiver<
         tokio::select! {
             () = participation.changed() => {}
             _ = leadership.changed() => {}
-            Some(order) = orders.recv() => hand_over(shared, order).await,
+            Some(order) = orders.recv() => carry_out(shared, order).await,
             () = sleep(RESIGN_RETRY), if has_failed => {}
             () = sleep(LAST_RESORT_AFTER), if awaits_others => {
                 tracing::warn!("{}, but it campaigns because no other member was elected leader", impairment(shared));
@@ -90,6 +90,9 @@ async fn resign(shared: &Shared, campaign: Verdict, is_retry: bool) -> bool {
         Verdict::Denied => ("this member takes no part in raft", Vec::new()),
     };
     let outcome = shared.resign(&unfit).await;
+    if outcome.is_ok() {
+        shared.backoff.automatic.begin();
+    }
     match &outcome {
         Ok(()) => tracing::warn!("transferred leadership because {cause}"),
         Err(_) if is_retry || shared.local.machine.is_alone() => {}
@@ -122,39 +125,6 @@ fn is_only_lagging(shared: &Shared) -> bool {
         == Some(Restriction::Lagging)
 }
 
-/// Carries out the judge's order, and logs the result.
-async fn hand_over(shared: &Shared, Handover { cause, unfit }: Handover) {
-    if !shared.leadership.borrow().is_self {
-        return;
-    }
-    let (fault, remedy) = match cause {
-        HandoverCause::StalledLog => {
-            shared.stalls.fetch_add(1, Ordering::Relaxed);
-            ("raft log writes are stalled", "check the disk")
-        }
-        HandoverCause::SlowLog => ("raft log fsyncs are slow", "check the disk"),
-        HandoverCause::BlockedCommits => (
-            "writes wait on the links to the followers",
-            "check this host's network for packet loss and a wrong MTU",
-        ),
-    };
-    let unfit: Vec<MemberId> = unfit.into_iter().map(MemberId).collect();
-    let Some(successor) = shared.best_successor(&unfit) else {
-        return tracing::error!("{fault}, and no other member can take over leadership; {remedy}");
-    };
-    if cause == HandoverCause::StalledLog {
-        tracing::error!(%successor, "{fault}: transferring leadership; {remedy}");
-    } else {
-        tracing::warn!(%successor, "{fault}: transferring leadership; {remedy}");
-    }
-    match shared.transfer(successor, 2 * shared.election_timeout).await {
-        Ok(()) => tracing::info!(%successor, "leadership transferred"),
-        // A successor that lacks entries declines, and the followers then elect a leader themselves.
-        Err(_) if !shared.leadership.borrow().is_self => tracing::info!("another member leads"),
-        Err(error) => tracing::warn!(%successor, %error, "leadership transfer failed"),
-    }
-}
-
 impl Shared {
     /// Transfers leadership to the best successor that is not in `avoid`, and waits until that member leads.
     pub(in crate::consensus) async fn resign(&self, avoid: &[MemberId]) -> Result<(), Error> {
@@ -167,9 +137,10 @@ impl Shared {
         self.local.may(Action::KeepLeadership) && self.local.may(Action::ServeKeys)
     }
 
-    /// The other members that do not respond, or that would transfer leadership again at once.
+    /// The other voters that do not respond, or that would transfer leadership again at once.
     async fn members_unfit_to_lead(&self) -> Vec<MemberId> {
-        let others = self.members().into_iter().filter(|it| it.id.0 != self.local.member);
+        let others =
+            self.members().into_iter().filter(|it| it.votes && it.id.0 != self.local.member);
         let asked = others.map(async |other| {
             let asking = self.call_peer(other.id.0, CAN_LEAD, Bytes::new(), RESPONSE_TIMEOUT);
             let response = tokio::time::timeout(RESPONSE_TIMEOUT, asking).await;

@@ -24,6 +24,8 @@ pub(crate) fn cluster(states: &str, desired_size: Option<usize>) -> ClusterView 
         leads_for_certain: true,
         is_changing: false,
         platform: Platform { desired_size, ..Platform::default() },
+        voters_max: None,
+        vacated_zones: Vec::new(),
         timers: Timers::default(),
         is_paused: false,
     }
@@ -44,6 +46,9 @@ fn member(id: u64, liveness: Liveness) -> MemberView {
         is_corrupt: false,
         votes: true,
         is_to_vote: true,
+        is_replica: false,
+        is_fit_to_vote: liveness == Liveness::Alive,
+        placement: Placement::default(),
     }
 }
 
@@ -269,4 +274,40 @@ fn only_an_added_or_admitted_requester_is_expected() {
     let mut elsewhere = join_request();
     elsewhere.peer_urls.push("http://10.9.9.9:2380".to_owned());
     assert!(!expects(added, &elsewhere));
+}
+
+fn replica(id: u64) -> MemberView {
+    MemberView { votes: false, is_to_vote: false, is_replica: true, ..member(id, Liveness::Silent) }
+}
+
+#[test]
+fn replica_joins_a_full_cluster_up_to_the_limit() {
+    let request = JoinRequest { kind: JoinRequestKind::Replica, ..join_request() };
+    let mut now = cluster("aaa", Some(3));
+    let joins = AdmissionDecision::JoinAsReplica { replaces: None };
+    assert_eq!(decide(&request, &now, &ProbeResults::new()), Ok(joins));
+    now.members.extend((20..).take(REPLICAS_MAX).map(replica));
+    let decision = decide(&request, &now, &ProbeResults::new());
+    assert!(matches!(decision, Ok(AdmissionDecision::Standby(_))), "{decision:?}");
+}
+
+#[test]
+fn member_that_lost_its_disk_keeps_its_role_under_a_limit_on_the_voters() {
+    let limited = |states, more: Option<MemberView>| {
+        let mut now = ClusterView { voters_max: Some(3), ..cluster(states, None) };
+        now.members.extend(more);
+        decided_in(&now)
+    };
+    assert_eq!(limited("aa", None), AdmissionDecision::Join);
+    assert_eq!(limited("aaa", None), AdmissionDecision::JoinAsReplica { replaces: None });
+    assert_eq!(limited("aa", Some(namesake(Liveness::Silent))), AdmissionDecision::Replace(3));
+    let old = MemberView { name: "new".to_owned(), ..replica(4) };
+    assert_eq!(limited("aaa", Some(old)), AdmissionDecision::JoinAsReplica { replaces: Some(4) });
+}
+
+#[test]
+fn voter_that_wants_to_be_a_replica_leaves_a_vacancy() {
+    let mut now = cluster("aaa", Some(3));
+    now.members[2].placement.role = WantedRole::Replica;
+    assert_eq!(decided_in(&now), AdmissionDecision::Join);
 }

@@ -117,6 +117,11 @@ impl Uncommitted {
         self.batches.front().copied()
     }
 
+    /// The size of all these entries.
+    pub(super) fn bytes(&self) -> u64 {
+        self.batches.iter().map(|batch| batch.bytes).sum()
+    }
+
     /// Forgets the entries, because this member does not lead.
     pub(super) fn clear(&mut self, appended_bytes: u64) {
         self.batches.clear();

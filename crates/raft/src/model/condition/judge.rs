@@ -2,6 +2,7 @@
 //!
 //! [`Judge::step`] applies the rules in the order of this file: the member's disks, its place in the cluster, its
 //! leadership, and its clients. A member blames itself only on evidence that another one does better.
+//! Before a transfer, the guard also measures the successor's links.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -10,6 +11,7 @@ use tokio::time::Instant;
 use transport::shedding::Shedding;
 
 use super::history::{DelayedIndex, PeerHistory, SlowRun, Standstill, Streak, Uncommitted};
+use super::preference::Preference;
 use super::sample::{Peer, PeerState, Sample};
 use super::thresholds::Thresholds;
 use super::verdict::{Handover, HandoverCause, Verdict};
@@ -35,20 +37,14 @@ pub(crate) struct Judge {
     /// The latest leader, also after it has fallen silent.
     last_leader: Option<u64>,
     leader_changed_at: Option<Instant>,
-    /// Another member leads and serves, and does not commit promptly; and when that had last gone on for a while.
-    leader_is_late: Streak,
-    leader_was_late_at: Option<Instant>,
-    /// When a write through this member had last waited too long under a prompt leader.
-    write_was_slow_at: Option<Instant>,
     /// How long this member has run without a responsive leader.
     leaderless_for: Duration,
 
     uncommitted: Uncommitted,
-    /// This member leads, and none of its entries is late.
-    leads_promptly: Streak,
     /// How long entries or forwarded writes have waited for this leader's links. Shrinks slowly while they do not.
     blocking_for: Duration,
     handover: Option<StartedHandover>,
+    preference: Preference,
 
     episode: Option<Episode>,
     resumed_at: Option<Instant>,
@@ -103,14 +99,11 @@ impl Judge {
             knows_leader: Streak::default(),
             last_leader: None,
             leader_changed_at: None,
-            leader_is_late: Streak::default(),
-            leader_was_late_at: None,
-            write_was_slow_at: None,
             leaderless_for: Duration::ZERO,
             uncommitted: Uncommitted::default(),
-            leads_promptly: Streak::default(),
             blocking_for: Duration::ZERO,
             handover: None,
+            preference: Preference::default(),
             episode: None,
             resumed_at: None,
         }
@@ -128,12 +121,16 @@ impl Judge {
         // A prompt member has applied this index.
         let due = self.last_index.note(now, sample.last_index, self.limits.prompt_commit);
         self.measure_blocking(now, pause, sample, due);
-        self.forget_late_predecessor(now, sample, due);
+        self.preference.note(now, sample, due);
         let handover = self.judge_leadership(now, sample, due);
         let under_way =
             self.handover.as_ref().filter(|it| now - it.at < self.limits.handover_takes);
         let is_draining = under_way.is_some_and(|it| it.drains);
         let stands_aside = under_way.is_some_and(|it| it.cause == HandoverCause::BlockedCommits);
+        let handover = match under_way {
+            Some(_) => handover,
+            None => self.preference.order(now, sample, &self.limits),
+        };
 
         let is_sick = condition.is_impaired() || condition.is_leaderless || is_draining;
         let shedding = self.judge_shedding(now, sample, condition, is_sick);
@@ -174,11 +171,6 @@ impl Judge {
         self.knows_leader.note(now, sample.leader.is_some());
         if sample.leader.is_some() && sample.leader != self.last_leader {
             (self.last_leader, self.leader_changed_at) = (sample.leader, Some(now));
-        }
-        let is_late = |leader: &Peer| leader.reports(|it| it.serves && !it.commits_promptly);
-        self.leader_is_late.note(now, sample.leading_peer().is_some_and(is_late));
-        if self.leader_is_late.has_lasted(now, self.limits.prompt_commit) {
-            self.leader_was_late_at = Some(now);
         }
         self.peers.retain(|id, _| sample.peer(*id).is_some());
         for peer in &sample.peers {
@@ -231,11 +223,7 @@ impl Judge {
         let due = self.applied_by_peers.note(now, highest, self.limits.lagging_after);
         // Without a leader, no member can catch up.
         let is_behind = sample.applied < due && sample.leader.is_some();
-        let has_slow_write = self.has_slow_write(now, sample, is_isolated);
-        if has_slow_write {
-            self.write_was_slow_at = Some(now);
-        }
-        condition.is_lagging = is_behind || has_slow_write;
+        condition.is_lagging = is_behind || self.has_slow_write(now, sample, is_isolated);
 
         condition.has_write_quorum =
             sample.is_quorum(!condition.is_log_stalled, Peer::stores_entries);
@@ -295,23 +283,13 @@ impl Judge {
     fn blocks_forwarded_writes(&self, now: Instant, sample: &Sample, due: u64) -> bool {
         let limits = &self.limits;
         let is_overloaded = sample.backlog_since.is_some_and(|at| now >= at + limits.prompt_commit);
-        let predecessor_did_no_better =
-            self.write_was_slow_at.is_some_and(|at| now - at < limits.same_fault_within);
-        if is_overloaded || predecessor_did_no_better {
+        if is_overloaded {
             return false;
         }
         sample.is_quorum(false, |peer| {
             let is_recent = peer.report.is_some_and(|it| now < it.received + limits.prompt_commit);
             is_recent && only_its_writes_wait(peer, due)
         })
-    }
-
-    /// A leader that has committed promptly for a while does not share its predecessor's fault.
-    fn forget_late_predecessor(&mut self, now: Instant, sample: &Sample, due: u64) {
-        self.leads_promptly.note(now, sample.is_leader && sample.applied >= due);
-        if self.leads_promptly.has_lasted(now, self.limits.other_fault_after) {
-            self.leader_was_late_at = None;
-        }
     }
 
     /// Returns the order to transfer leadership, at most one in each `handover_pause`. A leader with very slow fsyncs
@@ -333,32 +311,27 @@ impl Judge {
     }
 
     fn reason_to_hand_over(&self, now: Instant, sample: &Sample, due: u64) -> Option<Handover> {
+        let waiting_bytes = self.uncommitted.bytes();
         if self.log.time() >= self.limits.stalled_leader_after {
             // Any other voter does better, unless it has the same fault.
-            let unfit = peers_that(sample, |peer| peer.reports(|it| it.is_log_stalled));
-            return Some(Handover { cause: HandoverCause::StalledLog, unfit });
+            let unfit = sample.peers_that(|peer| peer.reports(|it| it.is_log_stalled));
+            return Some(Handover { cause: HandoverCause::StalledLog, unfit, waiting_bytes });
         }
-        let predecessor_did_no_better =
-            self.leader_was_late_at.is_some_and(|at| now - at < self.limits.same_fault_within);
-        if self.blocking_for >= self.limits.blocking_leader_after && !predecessor_did_no_better {
-            let unfit = peers_that(sample, |peer| {
+        if self.blocking_for >= self.limits.blocking_leader_after && sample.backoff.links_ms == 0 {
+            let unfit = sample.peers_that(|peer| {
                 peer.reports(Condition::is_impaired) && !only_its_writes_wait(peer, due)
             });
-            return Some(Handover { cause: HandoverCause::BlockedCommits, unfit });
+            return Some(Handover { cause: HandoverCause::BlockedCommits, unfit, waiting_bytes });
         }
         let (run, limit) = self.slow_run.zip(self.limits.slow_leader_after)?;
         if run.last - run.first < limit || now - run.last > self.limits.slow_sync_gap {
             return None;
         }
-        let unfit = peers_that(sample, |peer| {
-            let is_fast = peer.log_speed() == Some(LogSpeed::Fast);
-            let has_caught_up = peer.report.is_some_and(|report| report.applied >= due);
-            !(is_fast && has_caught_up && peer.reports(|it| !it.is_impaired()))
-        });
+        let unfit = sample.peers_that(|peer| !peer.keeps_up(due));
         if unfit.len() == sample.peers.len() {
             return None;
         }
-        Some(Handover { cause: HandoverCause::SlowLog, unfit })
+        Some(Handover { cause: HandoverCause::SlowLog, unfit, waiting_bytes })
     }
 
     /// A sick member steers new calls to the others. It also ends its streams once it has been behind or leaderless for
@@ -483,7 +456,7 @@ impl Episode {
 }
 
 fn others(sample: &Sample, own: Condition) -> Others {
-    // A learner, and a member whose client ports are closed, have no clients to steer.
+    // A learner that is no replica, and a member whose client ports are closed, have no clients to steer.
     if !sample.has_clients {
         return Others::CannotServe;
     }
@@ -549,8 +522,4 @@ fn only_its_writes_wait(peer: &Peer, due: u64) -> bool {
     let has_applied = peer.report.is_some_and(|report| report.applied >= due);
     let is_quick = matches!(peer.log_speed(), Some(LogSpeed::Fast | LogSpeed::RecentlySlow));
     has_applied && is_quick && peer.reports(|it| it.is_lagging && may_be_the_links_fault(it))
-}
-
-fn peers_that(sample: &Sample, holds: impl Fn(&Peer) -> bool) -> Vec<u64> {
-    sample.peers.iter().filter(|peer| holds(peer)).map(|peer| peer.id).collect()
 }

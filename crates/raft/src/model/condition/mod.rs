@@ -4,6 +4,7 @@
 
 mod history;
 pub(crate) mod judge;
+mod preference;
 pub(crate) mod sample;
 pub(crate) mod thresholds;
 #[cfg(test)]

@@ -6,6 +6,7 @@ use health::VoterSet;
 use tokio::time::Instant;
 
 use super::{Condition, LogSpeed};
+use crate::model::placement::BackoffLeft;
 
 /// One member's counters and knowledge at one moment. Gathering it waits for no disk and no peer.
 #[derive(Clone, Debug)]
@@ -16,10 +17,15 @@ pub(crate) struct Sample {
     /// This member leads, with or without a quorum.
     pub(crate) is_leader: bool,
     pub(crate) voters: VoterSet<u64>,
-    /// This member is a voter, and its client ports are open.
+    /// This member is a voter or a replica, and its client ports are open.
     pub(crate) has_clients: bool,
     /// No restriction keeps this member from serving keys and proposing.
     pub(crate) may_write: bool,
+    /// This member's leader priority.
+    pub(crate) priority: u8,
+    pub(crate) backoff: BackoffLeft,
+    /// A membership operation is open.
+    pub(crate) is_changing_members: bool,
 
     pub(crate) log: Disk,
     pub(crate) database: Disk,
@@ -73,6 +79,7 @@ pub(crate) struct Report {
     pub(crate) applied: u64,
     pub(crate) condition: Condition,
     pub(crate) log_speed: LogSpeed,
+    pub(crate) priority: u8,
 }
 
 /// Whether a peer's echo responses arrive.
@@ -97,6 +104,11 @@ impl Sample {
         self.peer(self.leader?)
     }
 
+    /// The IDs of the peers for which `holds` is true.
+    pub(super) fn peers_that(&self, holds: impl Fn(&Peer) -> bool) -> Vec<u64> {
+        self.peers.iter().filter(|peer| holds(peer)).map(|peer| peer.id).collect()
+    }
+
     /// Whether the peers for which `counts` holds are a quorum, together with this member if `own_counts`.
     pub(super) fn is_quorum(&self, own_counts: bool, counts: impl Fn(&Peer) -> bool) -> bool {
         self.voters.is_quorum(|id| {
@@ -118,6 +130,14 @@ impl Peer {
     /// Whether the peer can be expected to acknowledge new entries.
     pub(super) fn stores_entries(&self) -> bool {
         self.responds() && !self.reports(|condition| condition.is_log_stalled)
+    }
+
+    /// Whether the peer has a fast log and no impairment, and has applied the entries up to `due`.
+    pub(super) fn keeps_up(&self, due: u64) -> bool {
+        let has_caught_up = self.report.is_some_and(|report| report.applied >= due);
+        has_caught_up
+            && self.log_speed() == Some(LogSpeed::Fast)
+            && self.reports(|condition| !condition.is_impaired())
     }
 
     pub(super) fn log_speed(&self) -> Option<LogSpeed> {

@@ -38,12 +38,14 @@ pub(crate) struct Thresholds {
     pub(crate) link_allowance_max: Duration,
     pub(crate) blocking_leader_after: Duration,
     pub(crate) blocking_forgotten_slower: u32,
-    pub(crate) same_fault_within: Duration,
-    pub(crate) other_fault_after: Duration,
     pub(crate) drain_above_sync: Duration,
     pub(crate) drain: Duration,
     pub(crate) handover_takes: Duration,
     pub(crate) handover_pause: Duration,
+    pub(crate) preferred_after: Duration,
+    pub(crate) tiebreaker_leads: Duration,
+    pub(crate) backoff: Duration,
+    pub(crate) links_backoff: Duration,
 
     pub(crate) steady_after: Duration,
     pub(crate) streams_end_after: Duration,
@@ -107,10 +109,6 @@ impl Thresholds {
             blocking_leader_after: unit.mul_f64(1.5),
             // A link that loses packets lets some entries through promptly.
             blocking_forgotten_slower: 8,
-            // If the previous leader's commits waited too, the whole network is slow, and an election only adds to that.
-            same_fault_within: 30 * unit,
-            // Prompt commits for this long show that the network has recovered. The clients have written again by then.
-            other_fault_after: 4 * unit,
             // To follow a successor, a leader syncs its pending entries and two votes. That then outlasts 5 s.
             drain_above_sync: 3 * SECOND / 4,
             // One pause to steer the clients away, and two for their last writes.
@@ -119,6 +117,14 @@ impl Thresholds {
             handover_takes: 4 * unit,
             // Keeps leadership from rotating while all members have the same fault.
             handover_pause: 10 * unit,
+            // A member that has just started or recovered may fail again at once.
+            preferred_after: timers.scaled(10 * SECOND).max(3 * unit),
+            // The clients have written again by then, and the others have told of any backoff.
+            tiebreaker_leads: 2 * unit,
+            // Every transfer costs the clients a short pause, and extends their leases.
+            backoff: timers.scaled(600 * SECOND),
+            // If the clients overload every link, an idle follower passes the measurement and then leads no better.
+            links_backoff: 30 * unit,
 
             // A member behind a link that loses packets serves for moments at a time.
             steady_after: 2 * SECOND,

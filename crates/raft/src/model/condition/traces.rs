@@ -4,6 +4,7 @@
 //! A trace begins in a healthy cluster of the voters 1, 2 and 3, which 2 leads, and which commits one entry in every step.
 //! `QUORATE_DOCS=write` writes the actual verdicts into the files.
 
+use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::path::Path;
 use std::time::Duration;
@@ -17,6 +18,7 @@ use super::sample::{Disk, Peer, PeerState, Report, Sample};
 use super::thresholds::{SAMPLE_PAUSE, Thresholds};
 use super::verdict::Verdict;
 use super::{Condition, LogSpeed};
+use crate::model::placement::{BackoffLeft, PRIORITY_DEFAULT};
 use crate::model::timers::Timers;
 
 /// The steps before second 0.
@@ -32,6 +34,8 @@ struct World {
     behaviours: Vec<String>,
     /// The parts of `log`, `database`, `commits`, `applying` and `probes` that do not work.
     stopped: Vec<String>,
+    /// The peers whose priority is not the default.
+    priorities: BTreeMap<u64, u8>,
     entry_bytes: u64,
     wants_probe: bool,
 }
@@ -46,6 +50,9 @@ impl World {
             voters: VoterSet::new([1]),
             has_clients: true,
             may_write: true,
+            priority: PRIORITY_DEFAULT,
+            backoff: BackoffLeft::default(),
+            is_changing_members: false,
             log: Disk::default(),
             database: Disk::default(),
             longest_sync: Some(Duration::from_millis(5)),
@@ -68,6 +75,7 @@ impl World {
             sample,
             behaviours: Vec::new(),
             stopped: Vec::new(),
+            priorities: BTreeMap::new(),
             entry_bytes: 300,
             wants_probe: false,
         };
@@ -112,6 +120,15 @@ impl World {
             ["writes", count] => {
                 (sample.writes, sample.oldest_write) = (number(count) as usize, Some(self.now));
             }
+            ["priority", "1", priority] => sample.priority = number(priority) as u8,
+            ["priority", id, priority] => {
+                self.priorities.insert(number(id), number(priority) as u8);
+            }
+            ["backoff", "automatic"] => sample.backoff.automatic_ms = 1,
+            ["backoff", "operator"] => sample.backoff.operator_ms = 1,
+            ["backoff", "links"] => sample.backoff.links_ms = 1,
+            ["backoff", "ends"] => sample.backoff = BackoffLeft::default(),
+            ["join", state @ ("begins" | "ends")] => sample.is_changing_members = state == "begins",
             ["backlog"] => sample.backlog_since = Some(self.now),
             ["suspended", seconds, "s"] => self.now += Duration::from_secs(number(seconds)),
             _ => panic!("unknown change: {change}"),
@@ -172,7 +189,8 @@ impl World {
             other => panic!("unknown behaviour: {other}"),
         };
         let applied = if self.behaviours[at] == "behind" { 0 } else { sample.committed };
-        Some(Report { received: self.now, applied, condition, log_speed })
+        let priority = self.priorities.get(&sample.peers[at].id).map_or(PRIORITY_DEFAULT, |it| *it);
+        Some(Report { received: self.now, applied, condition, log_speed, priority })
     }
 }
 
@@ -244,4 +262,9 @@ fn member_blames_itself_only_on_evidence() {
 #[test]
 fn leader_judges_itself_by_its_log_and_its_commits() {
     check("leader.txt");
+}
+
+#[test]
+fn leader_hands_over_to_a_voter_of_higher_priority() {
+    check("priorities.txt");
 }

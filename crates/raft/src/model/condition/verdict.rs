@@ -26,6 +26,8 @@ pub(crate) struct Handover {
     pub(crate) cause: HandoverCause,
     /// The voters that would lead no better.
     pub(crate) unfit: Vec<u64>,
+    /// The size of the entries that wait for their commit. A successor must show that it can send as much.
+    pub(crate) waiting_bytes: u64,
 }
 
 /// Why a leader hands over.
@@ -37,4 +39,6 @@ pub(crate) enum HandoverCause {
     SlowLog,
     /// Its entries or the followers' writes wait, although the followers report sound disks.
     BlockedCommits,
+    /// A voter with a higher leader priority has been well for a while.
+    Priority,
 }

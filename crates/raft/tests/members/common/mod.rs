@@ -119,6 +119,7 @@ pub fn config(plan: &Plan, directory: &Path, listener: TcpListener, url: &str) -
         controller_config: quorate_raft::ControllerConfig::default(),
         strict_reconfig_check: true,
         sheds_clients: true,
+        placement: quorate_raft::Placement::default(),
         disk: quorate_raft::DiskSettings::default(),
         store: store::Options { value_bytes_max: u64::MAX, ..store::Options::default() },
         observers: quorate_raft::Observers::default(),

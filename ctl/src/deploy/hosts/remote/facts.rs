@@ -194,10 +194,11 @@ impl MemberFacts {
         self.status.as_ref().map(|status| status.state)
     }
 
-    /// The status of a voter that is ready.
+    /// The status of a voter or replica that is ready.
     pub fn serving(&self) -> Option<&Status> {
         let status = self.status.as_ref()?;
-        let serves = status.state == MemberState::Member && status.is_ready && !status.is_learner;
+        let serves =
+            status.state == MemberState::Member && status.is_ready && !status.is_plain_learner();
         if serves { Some(status) } else { None }
     }
 

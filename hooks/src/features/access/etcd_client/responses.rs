@@ -45,8 +45,9 @@ pub(crate) struct Connection<'a> {
 
 impl<'a> Connection<'a> {
     pub(crate) fn new(agent: &'a AgentStatus, authorities: &'a str) -> Self {
-        let voters: Vec<_> = agent.members.iter().filter(|one| !one.is_learner).cloned().collect();
-        let urls = databag::connection_string(&voters);
+        let serving: Vec<_> =
+            agent.members.iter().filter(|one| !one.is_plain_learner()).cloned().collect();
+        let urls = databag::connection_string(&serving);
         let addresses = urls.split(',').filter_map(|url| Some(url.split_once("://")?.1.to_owned()));
         Self { addresses: addresses.collect(), version: agent.workload_version(), authorities }
     }

@@ -44,7 +44,8 @@ pub fn announce_when_serving(
 pub(super) fn unannounced(facts: &Facts) -> Option<&AgentStatus> {
     let agent = facts.agent.as_ref()?;
     let current = facts.peer.as_ref()?.current_cluster_id()?;
-    if !is_ready(Some(agent)) || agent.is_learner || *agent.cluster_id.as_ref()? == current {
+    if !is_ready(Some(agent)) || agent.is_plain_learner() || *agent.cluster_id.as_ref()? == current
+    {
         return None;
     }
     if agent.continues(&current) {

@@ -90,7 +90,7 @@ fn formed(now: &JoinInputs<'_>, boot: &BootInputs, marker: &Marker) -> JoinActio
             "{used}; {absent} does not answer and may have the data; start it, or restore a backup"
         ));
     }
-    let empty_peers = now.answers.iter().filter(|answer| answer.is_empty());
+    let empty_peers = now.answers.iter().filter(|answer| answer.is_empty() && !answer.is_replica());
     let lowest_name = empty_peers.filter_map(SeedResponse::agent).map(|peer| &peer.name).min();
     if let Some(first) = lowest_name
         && *first <= boot.agent.name

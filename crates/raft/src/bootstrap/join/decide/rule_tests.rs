@@ -29,6 +29,7 @@ fn names(names: &str) -> Option<BTreeSet<String>> {
 pub(super) fn holder(name: &str, holding: DiskState) -> SeedResponse {
     SeedResponse {
         presence: Some(Presence {
+            is_replica: false,
             agent: agent(name),
             token: None,
             holding,

@@ -123,8 +123,9 @@ fn of_dismissed(
     if has_voter_here && !is_still_listed {
         return JoinAction::Archive;
     }
+    let replicas = peer.running().map_or(0, |report| report.replicas);
     let has_vacancy = match boot.platform.admitted_size() {
-        Some(size) => peer.found.members.len() < size,
+        Some(size) => peer.found.members.len() < size + replicas,
         None => !now.is_lone && is_initial_member(boot, &boot.agent.name),
     };
     if has_vacancy {
