@@ -48,7 +48,9 @@ impl Availability {
         last_acknowledged_at: Duration,
     ) -> Result<(), String> {
         faults.clone().for_each(|fault| self.note_change(fault));
-        let present = || cluster.servers.iter().filter(|server| server.role != Role::Retired);
+        // No state of a replica is an excuse.
+        let counts = |server: &&Server| !matches!(server.role, Role::Retired | Role::Replica);
+        let present = || cluster.servers.iter().filter(counts);
         let (wanted, running) = (present().count(), present().filter(|it| runs(it)).count());
         // The cluster removes a member that stays down, and the quorum changes with that.
         self.is_intact &= present().all(|server| {

@@ -78,6 +78,10 @@ impl Cluster {
         cluster.network.lock().link_bytes_per_s = cluster.setup.link_bytes_per_s;
         cluster.network.lock().is_overloaded = cluster.setup.is_overloaded;
         (0..cluster.setup.size).for_each(|_| _ = cluster.add_member());
+        for _ in 0..cluster.setup.sites.replicas {
+            let name = format!("r{}", cluster.servers.len());
+            cluster.add_server(name.clone(), name, Role::Replica);
+        }
         cluster.list_initial_members();
         cluster
     }
@@ -132,7 +136,7 @@ impl Cluster {
         let names =
             present.map(|server| (server.label.clone(), self.ip(server.hardware.id))).collect();
         self.network.lock().names = names;
-        let members = self.members().into_iter().chain(self.with_role(Role::Leaving));
+        let members = self.members_and_replicas().into_iter().chain(self.with_role(Role::Leaving));
         let seeds: Vec<String> =
             members.take(self.setup.seeds_max).map(|id| self.peer_url(id)).collect();
         fs::write(SEEDS_FILE, seeds.join("\n")).expect("the simulator's directory is writable");
@@ -147,6 +151,11 @@ impl Cluster {
     /// The servers that should be members.
     pub fn members(&self) -> Vec<MachineId> {
         self.with_role(Role::Member)
+    }
+
+    /// The servers that should serve clients: the members and the replicas.
+    pub fn members_and_replicas(&self) -> Vec<MachineId> {
+        [self.members(), self.with_role(Role::Replica)].concat()
     }
 
     pub fn with_role(&self, role: Role) -> Vec<MachineId> {
@@ -265,9 +274,14 @@ impl Cluster {
             flags
                 .extend([format!("quota-backend-bytes={bytes}"), "quota-compaction=on".to_owned()]);
         }
+        let sites = &setup.sites;
+        flags.extend(sites.zone_of(id).map(|zone| format!("zone={zone}")));
+        flags.extend(sites.priorities.get(id).map(|it| format!("leader-priority={it}")));
+        flags.extend(sites.voters_max.map(|max| format!("max-voters={max}")));
         let restore_file = server.restore_file();
         let optional = [
             (restore_file.exists(), format!("restore-file={}", restore_file.display())),
+            (server.role == Role::Replica, "replica".to_owned()),
             (server.forces_new_cluster, "force-new-cluster".to_owned()),
             (self.has_log_disks, format!("wal-dir={}", log_disk(&server.data_dir()).display())),
             (

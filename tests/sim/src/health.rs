@@ -1,6 +1,6 @@
 //! Judges the cluster from the members' own status.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use agent::member::lifecycle::State;
@@ -14,7 +14,7 @@ use crate::server::{Role, Server};
 /// How many committed entries a healthy member may not have applied yet.
 const LAG_ENTRIES_MAX: u64 = 20;
 
-/// Succeeds if exactly the wanted members are voters of one cluster, follow one leader and report nothing.
+/// Succeeds if exactly the wanted voters and replicas form one cluster, follow one leader and report nothing.
 pub fn check(cluster: &Cluster) -> Result<(), String> {
     if let Some(other) =
         cluster.servers.iter().find(|it| matches!(it.role, Role::Leaving | Role::Copy))
@@ -29,14 +29,11 @@ pub fn check(cluster: &Cluster) -> Result<(), String> {
     if let Some(operation) = operation {
         return Err(format!("a membership operation is open: {operation:?}"));
     }
-    let mut ids = BTreeSet::new();
-    for server in cluster.members().into_iter().map(|id| &cluster.servers[id]) {
+    let mut votes = BTreeMap::new();
+    for server in cluster.members_and_replicas().into_iter().map(|id| &cluster.servers[id]) {
         let label = &server.label;
         if !serves(server) {
-            return Err(format!(
-                "{label} does not serve as a voter: {:?}",
-                server.inspect(|it| it.stage())
-            ));
+            return Err(format!("{label} does not serve: {:?}", server.inspect(|it| it.stage())));
         }
         let own = server.with_member(|it| {
             (
@@ -59,19 +56,26 @@ pub fn check(cluster: &Cluster) -> Result<(), String> {
         if has_alarm {
             return Err(format!("{label} has an alarm"));
         }
-        ids.insert(id);
+        let is_voter = own.voting_status == VotingStatus::Voter;
+        if is_voter && server.role == Role::Replica {
+            return Err(format!("the replica {label} votes"));
+        }
+        votes.insert(id, is_voter);
     }
-    if !listed.iter().map(|member| (member.id, member.votes)).eq(ids.iter().map(|id| (*id, true))) {
-        return Err(format!("the membership is {listed:?}, and the running voters are {ids:?}"));
+    let wanted = cluster.members().len().min(cluster.setup.sites.voters_max.unwrap_or(usize::MAX));
+    let has_wanted_voters = votes.values().filter(|votes| **votes).count() == wanted;
+    if !has_wanted_voters || !listed.iter().map(|it| (it.id, it.votes)).eq(votes.clone()) {
+        return Err(format!(
+            "the membership is {listed:?}, and of the running members {wanted} should vote: {votes:?}"
+        ));
     }
     waits(cluster).into_iter().next().map_or(Ok(()), |(_, message)| Err(message))
 }
 
-/// Whether the server runs a voter that has a leader and serves clients.
+/// Whether the server runs a voter or replica that has a leader and serves clients.
 pub fn serves(server: &Server) -> bool {
-    let is_voter =
-        server.with_member(|it| it.has_leader() && it.voting_status() == VotingStatus::Voter);
-    server.pauses == 0 && server.state() == Some(State::Member) && is_voter == Some(true)
+    let serves = server.with_member(|it| it.has_leader() && it.voting_status().serves_all());
+    server.pauses == 0 && server.state() == Some(State::Member) && serves == Some(true)
 }
 
 /// Whether the server runs a member that sends its clients to the others.

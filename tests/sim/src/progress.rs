@@ -74,7 +74,8 @@ impl Progress {
 
 /// `None` unless the server runs a wanted member of this cluster that reports no problem.
 fn applied_index(server: &Server, cluster_id: u64) -> Option<(MemberId, u64)> {
-    if server.role != Role::Member || !server.inspect(|it| it.waits().list().is_empty())? {
+    let is_wanted = matches!(server.role, Role::Member | Role::Replica);
+    if !is_wanted || !server.inspect(|it| it.waits().list().is_empty())? {
         return None;
     }
     server.with_member(|it| {

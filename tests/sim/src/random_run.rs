@@ -44,6 +44,7 @@ const VARIED_SHARES: [f64; 4] = [0.0, 0.2, 0.4, 0.7];
 /// With `is_harsh`, the run admits every fault that needs an excuse, and ends with a disaster.
 pub fn run(is_harsh: bool) -> Result<Ending, String> {
     let setup = Setup::random().with_random_timers();
+    let setup = if is_harsh { setup } else { setup.with_random_sites() };
     let schedule = Schedule::random(&setup, is_harsh);
     limits::vary(pick(&VARIED_SHARES));
     log_workload::run()?;
@@ -55,7 +56,7 @@ pub fn run(is_harsh: bool) -> Result<Ending, String> {
         let slowness = seconds_between(0.0, HARMLESS_SYNC_MAX.as_secs_f64());
         let fault = Fault::SlowDisk(simulation.cluster.members(), Disks::Both, slowness);
         simulation.inject(fault, Duration::MAX);
-    } else if awaits_bootstrap && simulation.cluster.setup.has_default_timers() {
+    } else if awaits_bootstrap && simulation.owes_lasting_fault() {
         // The other runs have their lasting fault at the end, where more clients make it cost more CPU time.
         await_health(simulation, "formed")?;
         simulation.endure_random_fault()?;
@@ -104,7 +105,7 @@ pub fn run(is_harsh: bool) -> Result<Ending, String> {
 /// Sends requests that meet `fault`, which is about to begin.
 fn add_load(simulation: &Simulation, fault: &Fault) {
     let Simulation { cluster, clients, .. } = simulation;
-    clients.write_and_read(&cluster.members());
+    clients.write_and_read(&cluster.members_and_replicas());
     // A member that can only send then learns the outcome of its own write from a snapshot.
     let purged_after = cluster.setup.snapshot_count + cluster.setup.snapshot_catchup_entries;
     if let Fault::OneWayPartition(unheard, _) = fault

@@ -41,6 +41,8 @@ const OFFLINE_TICKS_MAX: usize = 60_000;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Role {
     Member,
+    /// A member with `--replica`.
+    Replica,
     /// Is being scaled in.
     Leaving,
     /// Runs a copy of another member's disk, by mistake.

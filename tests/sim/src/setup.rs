@@ -16,6 +16,9 @@ const ELECTION_TIMEOUT_DEFAULT_MS: u32 = 1000;
 const OTHER_ELECTION_TIMEOUT_PROBABILITY: f64 = 0.12;
 const OTHER_ELECTION_TIMEOUTS_MS: [u32; 2] = [500, 2000];
 
+/// The share of the runs with zones, priorities and replicas, among those that can have them.
+const SITES_PROBABILITY: f64 = 0.2;
+
 /// What tells the members which of them should exist.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Platform {
@@ -57,6 +60,28 @@ pub struct Setup {
     pub snapshot_catchup_entries: u32,
     pub batch_interval_ms: u32,
     pub lease_checkpoint_interval_s: u32,
+    pub sites: Sites,
+}
+
+/// Where the servers stand, and which of them lead and vote. The lists are by machine ID, and may end early.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Sites {
+    /// One letter for each server's zone.
+    pub zones: String,
+    pub priorities: Vec<u8>,
+    /// The number of servers with `--replica`. They follow the initial members.
+    pub replicas: usize,
+    pub voters_max: Option<usize>,
+}
+
+impl Sites {
+    pub fn in_zones(zones: &str) -> Self {
+        Self { zones: zones.to_owned(), ..Self::default() }
+    }
+
+    pub fn zone_of(&self, server: usize) -> Option<char> {
+        self.zones.chars().nth(server)
+    }
 }
 
 impl Setup {
@@ -80,6 +105,7 @@ impl Setup {
             snapshot_catchup_entries: 20,
             batch_interval_ms: 100,
             lease_checkpoint_interval_s: 300,
+            sites: Sites::default(),
         }
     }
 
@@ -109,6 +135,7 @@ impl Setup {
             snapshot_catchup_entries: pick(&[5, 100]),
             batch_interval_ms: pick(&[100, 1000, 3000]),
             lease_checkpoint_interval_s: pick(&[4, 12, 300]),
+            sites: Sites::default(),
         }
     }
 
@@ -122,6 +149,26 @@ impl Setup {
             ));
         }
         self
+    }
+
+    /// Gives some runs zones, priorities and replicas.
+    pub fn with_random_sites(mut self) -> Self {
+        let is_possible = self.is_self_healing && self.platform != Platform::Pods && self.size > 1;
+        if is_possible && rand::random_bool(SITES_PROBABILITY) {
+            let replicas = pick(&[0, 1, 1, 2]);
+            self.sites = Sites {
+                zones: (0..self.size + replicas).map(|_| pick(&['a', 'b', 'c'])).collect(),
+                priorities: (0..self.size).map(|_| pick(&[0, 1, 1, 2, 3])).collect(),
+                replicas,
+                voters_max: None,
+            };
+            trace::count("run with sites");
+        }
+        self
+    }
+
+    pub fn has_sites(&self) -> bool {
+        self.sites != Sites::default()
     }
 
     /// The rules for a lasting fault and for an operator's mistakes assume the default election timeout.
@@ -148,6 +195,9 @@ impl fmt::Display for Setup {
             .iter()
             .filter(|(is_on, _)| *is_on)
             .try_for_each(|(_, name)| write!(f, ", {name}"))?;
+        if self.has_sites() {
+            write!(f, ", {:?}", self.sites)?;
+        }
         write!(f, ", an election timeout of {} ms", self.election_timeout_ms)?;
         write!(f, ", a snapshot every {} entries", self.snapshot_count)?;
         write!(f, ", lease checkpoints every {} s", self.lease_checkpoint_interval_s)

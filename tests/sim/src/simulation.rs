@@ -239,6 +239,10 @@ impl Simulation {
         self.plan.disaster.is_some()
     }
 
+    pub fn owes_lasting_fault(&self) -> bool {
+        self.plan.owes_lasting_fault
+    }
+
     pub fn is_healthy(&self) -> bool {
         self.healthy_since.is_some_and(|since| clock::now() - since >= STEADY)
     }
@@ -384,6 +388,7 @@ impl Simulation {
             use Fault::*;
             matches!(it.fault, SlowDisk(..) | HungDisk(..) | FullDisk(..))
                 || matches!(it.fault, Delay(..) | SlowLink(..) | LittleCpu(..))
+                || matches!(it.fault, Distance(..) | BlackHoleBetween(..))
         });
         // This recovery keeps the cluster ID, by which the others are recognized.
         let is_forced = self.cluster.servers.iter().any(|it| it.forces_new_cluster);

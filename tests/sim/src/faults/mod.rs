@@ -12,7 +12,7 @@ use crate::cluster::{Cluster, WITNESS_VOLUME};
 use crate::damage::{Damage, LossKind};
 use crate::machine::disk::Disks;
 use crate::machine::image::Image;
-use crate::machine::network::MachineId;
+use crate::machine::network::{MachineId, State};
 use crate::server::{Role, Server};
 use crate::{backup_store, operator};
 
@@ -22,6 +22,7 @@ const UNMOUNTED_VOLUME: &str = "unmounted";
 pub const HARMLESS_SYNC_MAX: Duration = Duration::from_millis(700);
 
 type Machines = Vec<MachineId>;
+type Directions = Vec<(MachineId, MachineId)>;
 
 #[derive(Clone, Debug)]
 pub enum Fault {
@@ -33,6 +34,10 @@ pub enum Fault {
     PeerNetworkDown,
     /// The machine's links to other servers drop large packets in both directions, as after a wrong MTU.
     MtuBlackHole(MachineId),
+    /// The links between the two groups drop large packets.
+    BlackHoleBetween(Machines, Machines),
+    /// Every packet between the two groups is this late.
+    Distance(Machines, Machines, Duration),
     Delay(MachineId, Duration),
     /// Every packet from the first machine to the second is this late.
     SlowLink(MachineId, MachineId, Duration),
@@ -127,6 +132,8 @@ impl Fault {
             Delay(..)
                 | SlowLink(..)
                 | MtuBlackHole(_)
+                | BlackHoleBetween(..)
+                | Distance(..)
                 | DeadConnections(_)
                 | ForgetfulFirewall(_)
                 | LittleCpu(..)
@@ -150,9 +157,7 @@ impl Fault {
 
     pub fn inject(self, cluster: &mut Cluster, damage: &mut Damage) -> Repair {
         match self {
-            Self::Partition(one, other) => {
-                block(cluster, [pairs(&one, &other), pairs(&other, &one)].concat())
-            }
+            Self::Partition(one, other) => block(cluster, both_ways(&one, &other)),
             Self::OneWayPartition(from, to) => block(cluster, pairs(&from, &to)),
             Self::PeerNetworkDown => {
                 let servers: Machines = (0..cluster.servers.len()).collect();
@@ -161,8 +166,16 @@ impl Fault {
                 block(cluster, links)
             }
             Self::MtuBlackHole(id) => {
-                set(cluster, Some(id), |it, id| it.network.lock().mtu_black_hole = id)
+                let others: Machines = (0..cluster.servers.len()).filter(|it| *it != id).collect();
+                Self::BlackHoleBetween(vec![id], others).inject(cluster, damage)
             }
+            Self::BlackHoleBetween(one, other) => {
+                list(cluster, both_ways(&one, &other), |network| &mut network.mtu_black_holes)
+            }
+            Self::Distance(one, other, delay) => set(cluster, delay, move |it, delay| {
+                let links = both_ways(&one, &other).into_iter();
+                it.network.lock().link_delays.extend(links.map(|link| (link, delay)));
+            }),
             Self::Delay(id, delay) => {
                 set(cluster, delay, move |it, delay| it.network.lock().interface(id).delay = delay)
             }
@@ -303,16 +316,30 @@ fn set<T: Default>(
     Box::new(move |cluster, _| apply(cluster, T::default()))
 }
 
-fn pairs(from: &[MachineId], to: &[MachineId]) -> Vec<(MachineId, MachineId)> {
+fn pairs(from: &[MachineId], to: &[MachineId]) -> Directions {
     from.iter().flat_map(|from| to.iter().map(|to| (*from, *to))).collect()
 }
 
-fn block(cluster: &Cluster, directions: Vec<(MachineId, MachineId)>) -> Repair {
-    cluster.network.lock().blocked.extend(&directions);
+fn both_ways(one: &[MachineId], other: &[MachineId]) -> Directions {
+    [pairs(one, other), pairs(other, one)].concat()
+}
+
+fn block(cluster: &Cluster, directions: Directions) -> Repair {
+    list(cluster, directions, |network| &mut network.blocked)
+}
+
+/// Adds `directions` to one of the network's lists until the fault ends.
+fn list(
+    cluster: &Cluster,
+    directions: Directions,
+    of: fn(&mut State) -> &mut Directions,
+) -> Repair {
+    of(&mut cluster.network.lock()).extend(&directions);
     Box::new(move |cluster, _| {
-        let blocked = &mut cluster.network.lock().blocked;
+        let mut network = cluster.network.lock();
+        let listed = of(&mut network);
         for direction in directions {
-            blocked.iter().position(|it| *it == direction).map(|at| blocked.swap_remove(at));
+            listed.iter().position(|it| *it == direction).map(|at| listed.swap_remove(at));
         }
     })
 }

@@ -44,6 +44,9 @@ const CHURN_PROBABILITY: f64 = 0.2;
 const CHURN_KINDS: [&str; 4] = ["MoveLeader", "MoveLeader", "MoveLeader", "SlowLink"];
 const CHURN_PAUSE_MAX_S: f64 = 2.0;
 
+/// Runs with sites test consensus too. They have these faults, and some of the above.
+const SITE_KINDS: [&str; 3] = ["Partition", "BlackHoleBetween", "Distance"];
+
 const DISKS: [Disks; 4] = [Disks::Log, Disks::Database, Disks::Both, Disks::Both];
 
 /// The faults that may need an excuse.
@@ -113,6 +116,12 @@ pub const KINDS: &[Kind] = &[
                 Fault::OneWayPartition(other, one),
             ])
         })
+    }),
+    ("BlackHoleBetween", Setup::has_sites, |it| {
+        it.halves().map(|(one, other)| Fault::BlackHoleBetween(one, other))
+    }),
+    ("Distance", Setup::has_sites, |it| {
+        it.halves().map(|(one, other)| Fault::Distance(one, other, seconds_between(0.02, 1.0)))
     }),
     ("Delay", always, |it| Some(Fault::Delay(it.one(), seconds_between(0.05, 1.5)))),
     ("ResetConnections", always, |it| Some(Fault::ResetConnections(it.one()))),
@@ -219,6 +228,11 @@ pub struct Schedule {
 impl Schedule {
     /// With `is_harsh`, the faults include the loss or rollback of disks, also of a quorum's.
     pub fn random(setup: &Setup, is_harsh: bool) -> Self {
+        if setup.has_sites() {
+            let mut schedule = Self::for_consensus();
+            schedule.kinds.extend(KINDS.iter().filter(|(name, ..)| SITE_KINDS.contains(name)));
+            return schedule;
+        }
         if setup.size > 1 && !is_harsh && rand::random_bool(CONSENSUS_PROBABILITY) {
             return Self::for_consensus();
         }
@@ -294,7 +308,7 @@ impl Schedule {
         damage: &Damage,
         first: Option<MachineId>,
     ) -> Option<(Fault, Duration)> {
-        let mut members = cluster.members();
+        let mut members = cluster.members_and_replicas();
         members.shuffle(&mut rand::rng());
         let leader_share = if self.tests_consensus { 0.7 } else { 0.4 };
         let first = first.or_else(|| cluster.leader().filter(|_| rand::random_bool(leader_share)));
@@ -369,9 +383,15 @@ impl Targets<'_> {
         self.members[..=self.members.len() - quorum(self.members.len())].to_vec()
     }
 
-    /// Two groups of members. Members that are in neither reach both.
+    /// Two groups of members, often a zone and the rest. Members that are in neither reach both.
     fn halves(&self) -> Option<(Vec<MachineId>, Vec<MachineId>)> {
         self.two()?;
+        let zone_of = |id: &MachineId| self.cluster.setup.sites.zone_of(*id);
+        let (zone, rest): (Vec<_>, Vec<_>) =
+            self.members.iter().partition(|id| zone_of(id) == zone_of(&self.one()));
+        if !rest.is_empty() && rand::random_bool(0.6) {
+            return Some((zone, rest));
+        }
         let (one, other) =
             self.members.split_at(pick(&[1, rand::random_range(1..self.members.len())]));
         Some((one.to_vec(), other[..pick(&[other.len(), other.len(), 1])].to_vec()))

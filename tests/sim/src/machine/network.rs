@@ -57,8 +57,8 @@ pub struct State {
     pub link_delays: BTreeMap<(MachineId, MachineId), Duration>,
     /// A firewall between the servers forgets a connection that is idle for this long.
     pub firewall_idle_max: Option<Duration>,
-    /// The server whose links to other servers drop large packets.
-    pub mtu_black_hole: Option<MachineId>,
+    /// The directions in which large packets are dropped. One may be listed several times.
+    pub mtu_black_holes: Vec<(MachineId, MachineId)>,
     /// The connections whose packets are dropped in both directions.
     dead: BTreeSet<u64>,
     pub names: BTreeMap<String, IpAddr>,
@@ -309,8 +309,8 @@ impl State {
     /// Whether an MTU black hole drops the next segment from `side`. All later data waits behind that segment.
     fn is_too_large(&self, ends: &[End; 2], side: usize) -> bool {
         let Some((_, Segment::Data(bytes))) = ends[side].sent.front() else { return false };
-        let is_affected = ends.iter().any(|end| Some(end.machine) == self.mtu_black_hole);
-        is_affected && is_between_servers(ends) && bytes.len() > SMALL_PACKET_BYTES_MAX
+        let direction = (ends[side].machine, ends[1 - side].machine);
+        bytes.len() > SMALL_PACKET_BYTES_MAX && self.mtu_black_holes.contains(&direction)
     }
 
     /// `None` if the SYN or its answer is lost.

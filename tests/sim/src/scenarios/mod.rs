@@ -13,8 +13,10 @@ mod processes;
 mod propagation;
 mod reads;
 mod regressions;
+mod replicas;
 mod restores;
 mod script;
+mod sites;
 mod space;
 
 pub use self::script::NOT_REACHED;
@@ -23,7 +25,7 @@ use crate::simulation::Ending;
 
 type Scenario = (&'static str, fn() -> Script);
 
-const ALL: [&[Scenario]; 15] = [
+const ALL: [&[Scenario]; 17] = [
     processes::ALL,
     disks::ALL,
     membership::ALL,
@@ -37,7 +39,9 @@ const ALL: [&[Scenario]; 15] = [
     propagation::ALL,
     reads::ALL,
     regressions::ALL,
+    replicas::ALL,
     restores::ALL,
+    sites::ALL,
     space::ALL,
 ];
 

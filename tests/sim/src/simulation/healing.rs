@@ -70,7 +70,7 @@ impl Simulation {
             }
         }
         if ending == Ok(Ending::Healed) {
-            self.cluster.members().into_iter().try_for_each(|id| self.read_all(id))?;
+            self.cluster.members_and_replicas().into_iter().try_for_each(|id| self.read_all(id))?;
             self.check_limits()?;
             careless.map_or(Ok(()), |operator| operator.work(self))?;
         }
@@ -93,7 +93,8 @@ impl Simulation {
     }
 
     fn check_final_state(&mut self) -> Result<(), String> {
-        let members = if self.is_healthy() { self.cluster.members() } else { Vec::new() };
+        let members =
+            if self.is_healthy() { self.cluster.members_and_replicas() } else { Vec::new() };
         members.into_iter().try_for_each(|server| {
             self.complete(self.clients.check_final_state(server))
                 .map_err(|error| format!("at the end, on server {server}: {error:#}"))

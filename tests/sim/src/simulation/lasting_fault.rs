@@ -28,6 +28,9 @@ const WARM_UP: Duration = Duration::from_secs(1);
 /// How long no client writes behind a firewall: longer than the firewall remembers a connection.
 const IDLE_FOR: Duration = Duration::from_secs(7);
 
+/// How long after an earlier fault the members may refuse to hand over because of their links.
+const LINKS_BACKOFF: Duration = Duration::from_secs(30);
+
 /// How long a leader behind an MTU black hole may keep leading. etcd has another leader after 3 to 7 s.
 const BLACK_HOLE_LEADER_MAX: Duration = Duration::from_secs(7);
 
@@ -62,6 +65,9 @@ impl Simulation {
         }
         let lasting = &LastingFault::random(&self.cluster);
         trace::count(format!("lasting {}", lasting.fault.kind()));
+        if matches!(lasting.fault, Fault::MtuBlackHole(_)) {
+            self.run_for((self.faulty_at + LINKS_BACKOFF).saturating_sub(clock::now()));
+        }
         let outcome = self.check_service(lasting);
         let has_ended_early = self.has_ended_early(&lasting.fault);
         self.conclude(&lasting.fault, outcome)?;

@@ -34,6 +34,10 @@ pub struct Plan {
 
 impl Plan {
     pub fn random(setup: &Setup, is_harsh: bool) -> Self {
+        // The rules of these phases assume that every member votes, and that only a fault moves leadership.
+        if setup.has_sites() {
+            return Self::default();
+        }
         let disaster_probability = if setup.is_self_healing {
             SELF_HEALING_DISASTER_PROBABILITY
         } else {
