@@ -264,7 +264,8 @@ pub const SPECS: [Spec; 25] = [
 const OTHERS: [&str; 6] = ["footprint", "million", "restart", "put-snapshot", "failover", "audit"];
 
 /// The cases that run only when they are named, because they need much time, much memory or disk space, or root.
-const ON_REQUEST: [&str; 12] = [
+const ON_REQUEST: [&str; 13] = [
+    "replica",
     "large",
     "soak",
     "restart-cold",

@@ -266,6 +266,22 @@ impl Cluster {
         Ok(started.elapsed())
     }
 
+    /// The settings of a member that joins as a replica, and the forwarder that puts it `round_trip` away.
+    ///
+    /// # Errors
+    /// When no port is free.
+    pub fn replica(&self, round_trip: Duration) -> Result<(Member, Forwarder)> {
+        let (first, ports) = (&self.members[0], free_ports(3)?);
+        let directory = first.directory.parent().expect("the cluster's directory");
+        let scheme = if self.is_production() { "https" } else { "http" };
+        let (peer, initial) =
+            ((ports[1], ports[2]), format!("r={scheme}://127.0.0.1:{}", ports[1]));
+        let mut member = Member::new(directory, "r", scheme, ports[0], peer, &initial, "error");
+        member.arguments.extend(["--replica".into(), format!("--join-seeds={}", first.peer_url)]);
+        member.arguments.extend(self.security.iter().flat_map(Security::member_flags));
+        Ok((member, Forwarder::start(ports[1], ports[2], round_trip)?))
+    }
+
     /// Restarts the members with an audit log each, beside their data directories.
     ///
     /// # Errors

@@ -33,6 +33,7 @@ mod page;
 mod pages;
 mod partial_faults;
 mod processes;
+mod replica;
 mod restart;
 mod rounds;
 mod run;

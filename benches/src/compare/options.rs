@@ -69,7 +69,7 @@ pub struct Options {
     /// watch-lists, put-offered, put-4k, put-16k, put-64k, put-1m, list-4k, mixed-4k,
     /// objects-put, objects-list, objects-mixed, footprint, million, restart, put-snapshot, failover, audit.
     /// Groups: large-values (put-4k to mixed-4k), objects.
-    /// Only when named: large, soak, restart-cold, partial-faults, presets, and the group greedy: greedy-idle, greedy-loaded,
+    /// Only when named: replica, large, soak, restart-cold, partial-faults, presets, and the group greedy: greedy-idle, greedy-loaded,
     /// greedy-writers, greedy-large, greedy-lists, greedy-watches; and the group operations: old-revisions, short-reads,
     /// slow-disk, handshakes, gateway, backups.
     #[arg(long, value_delimiter = ',')]

@@ -6,7 +6,7 @@ use crate::compare::options::{Bench, Options};
 use crate::compare::outcome::Outcome;
 use crate::compare::{
     audit, during_snapshot, failover, footprint, greedy, large, large_member, million, operations,
-    partial_faults, restart, rounds, signals, soak,
+    partial_faults, replica, restart, rounds, signals, soak,
 };
 
 /// Finds the servers, and arranges that none of them outlives the benchmark.
@@ -30,6 +30,7 @@ pub fn measure(bench: &Bench) -> Result<Outcome> {
         during_snapshot::run(bench, members, &mut outcome)?;
         audit::run(bench, members, &mut outcome)?;
         operations::run(bench, members, &mut outcome)?;
+        replica::run(bench, members, &mut outcome)?;
         large::run(bench, members, &mut outcome)?;
         large_member::run(bench, members, &mut outcome)?;
         greedy::run(bench, members, &mut outcome);
