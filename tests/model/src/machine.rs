@@ -77,6 +77,8 @@ pub(crate) struct Machine {
     pub address: Ipv4Addr,
     /// Addresses in other network spaces, by the endpoint that is bound to the space.
     pub bindings: BTreeMap<String, Ipv4Addr>,
+    /// Empty on a manual machine, and in a cloud without zones.
+    pub zone: String,
     pub is_up: bool,
     disks: Vec<Disk>,
     init: Option<Child>,
@@ -109,6 +111,7 @@ impl Machine {
             root,
             address,
             bindings: BTreeMap::new(),
+            zone: String::new(),
             is_up,
             disks,
             init,

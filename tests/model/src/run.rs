@@ -266,7 +266,7 @@ impl Runner {
             .env("JUJU_API_ADDRESSES", "127.0.0.1:17070")
             .env("JUJU_MACHINE_ID", number.to_string())
             .env("JUJU_PRINCIPAL_UNIT", "")
-            .env("JUJU_AVAILABILITY_ZONE", "")
+            .env("JUJU_AVAILABILITY_ZONE", &machine.zone)
             .env("JUJU_VERSION", state.juju.to_string())
             .env("CLOUD_API_VERSION", "")
             .env(

@@ -10,6 +10,7 @@ mod hosts;
 mod incidents;
 mod lab;
 mod life;
+mod sites;
 mod system;
 
 use quorate_tests::Suite;
@@ -23,4 +24,5 @@ pub fn add(suite: &mut Suite) {
     hosts::add(suite);
     incidents::add(suite);
     life::add(suite);
+    sites::add(suite);
 }

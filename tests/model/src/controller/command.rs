@@ -39,6 +39,12 @@ pub(super) enum Command {
         num_units: u32,
         #[arg(long, value_parser = pair)]
         config: Vec<Pair>,
+        #[arg(long, value_delimiter = ',')]
+        to: Vec<String>,
+    },
+    AddMachine {
+        /// `ssh:USER@HOST`.
+        manual: String,
     },
     Refresh {
         app: String,
@@ -51,11 +57,15 @@ pub(super) enum Command {
         app: String,
         #[arg(short, long, default_value_t = 1)]
         num_units: u32,
+        #[arg(long, value_delimiter = ',')]
+        to: Vec<String>,
     },
     RemoveUnit {
         unit: String,
         #[arg(long)]
         force: bool,
+        #[arg(long)]
+        no_prompt: bool,
     },
     Config {
         app: String,

@@ -45,11 +45,14 @@ impl Session {
             Command::AddModel { name, .. } => self.name = Some(name),
             Command::DestroyModel { .. } => self.name = None,
             Command::AddSshKey { key } => self.has_ssh_key |= key.starts_with("ssh-"),
-            Command::Deploy { charm, app, num_units, config } if charm.starts_with(['.', '/']) => {
+            Command::Deploy { charm, app, num_units, config, to }
+                if charm.starts_with(['.', '/']) =>
+            {
                 let app = app.ok_or_else(|| Error::new("name the application"))?;
                 let charm = upload(model, &dir.join(charm))?;
                 let _no_hooks = model.turn();
-                model.deploy(&charm, &app, num_units, &borrowed(&config), &[])?;
+                let machines = place(model, num_units, &to)?;
+                model.deploy_to(&charm, &app, &machines, &borrowed(&config), &[])?;
             }
             Command::Deploy { charm, .. } if charm.contains(['.', '/']) => {
                 return Err(Error::new(format!("{charm:?} is ambiguous: write ./{charm}")));
@@ -60,9 +63,16 @@ impl Session {
             Command::Refresh { app, path, resource } => {
                 refresh(model, dir, &app, &path, &resource)?
             }
-            Command::AddUnit { app, num_units } => drop(model.add_units(&app, num_units, &[])?),
-            Command::RemoveUnit { unit, force } => {
-                return remove_unit(model, &unit, force, request.stdin.as_deref());
+            Command::AddMachine { manual } if manual.starts_with("ssh:") => {
+                model.add_machine("")?;
+            }
+            Command::AddMachine { .. } => return Err(Error::new("expected ssh:USER@HOST")),
+            Command::AddUnit { app, num_units, to } => {
+                model.add_units_to(&app, &place(model, num_units, &to)?, &[])?;
+            }
+            Command::RemoveUnit { unit, force, no_prompt } => {
+                let reply = if no_prompt { Some("yes") } else { request.stdin.as_deref() };
+                return remove_unit(model, &unit, force, reply);
             }
             Command::Config { app, options } => model.set_config(&app, &borrowed(&options))?,
             Command::Integrate { one, other } => drop(model.relate(&one, &other)?),
@@ -95,6 +105,16 @@ impl Session {
         }
         Ok(())
     }
+}
+
+/// The machines of `count` new units. Each of `directives` is a machine's number or `zone=NAME`.
+fn place(model: &Model, count: u32, directives: &[String]) -> Result<Vec<u32>> {
+    let machine = |directive: Option<&String>| match directive {
+        None => model.add_machine(""),
+        Some(text) if let Some(zone) = text.strip_prefix("zone=") => model.add_machine(zone),
+        Some(text) => text.parse().map_err(|_| Error::new(format!("invalid --to {text:?}"))),
+    };
+    (0..count as usize).map(|at| machine(directives.get(at))).collect()
 }
 
 /// The directory of a local charm. A directory stands for its archive, because packing a debug build takes long.

@@ -38,6 +38,13 @@ impl Model {
         machines.collect()
     }
 
+    /// `juju add-machine zone=NAME`, or a manual machine if `zone` is empty. Returns the machine's number.
+    pub fn add_machine(&self, zone: &str) -> Result<u32> {
+        let number = self.new_machine()?;
+        lock(&self.state).machines.get_mut(&number).expect("it was just added").zone = zone.into();
+        Ok(number)
+    }
+
     /// `juju bind app endpoint=space`, for one unit: its machine gets another address, which `network-get` reports for
     /// that endpoint. A service that listens on the wildcard address is not reachable there.
     pub fn bind(&self, unit: &str, endpoint: &str) -> Result<Ipv4Addr> {

@@ -32,6 +32,7 @@ mod safety;
 mod scale;
 mod seeds;
 mod simulated;
+mod sites;
 mod statuses;
 mod storage;
 mod tls;

@@ -152,7 +152,7 @@ pub fn guide_for_recovery_runs_as_printed() {
 }
 
 /// The result `key` in the YAML output of `juju run`.
-fn result<'a>(output: &'a str, key: &str) -> &'a str {
+pub fn result<'a>(output: &'a str, key: &str) -> &'a str {
     let value = output.lines().find_map(|line| line.strip_prefix(key)?.strip_prefix(": "));
     value.expect(output).trim_matches(['"', '\''])
 }

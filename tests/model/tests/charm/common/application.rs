@@ -391,7 +391,12 @@ impl Drop for Etcd {
 
 /// A status message without a reminder that follows from an ordinary operation, such as a restore or a CA rotation.
 pub fn without_reminder(message: &str) -> &str {
-    let reminders = ["; archive ", "; rotating the CA", "; packaged credentials"];
+    let reminders = [
+        "; archive ",
+        "; rotating the CA",
+        "; packaged credentials",
+        "; this unit is a read replica",
+    ];
     let found = reminders.iter().find_map(|reminder| message.split_once(reminder));
     found.map_or(message, |(health, _)| health)
 }
@@ -410,7 +415,7 @@ fn names(told: &Value) -> Vec<String> {
     names
 }
 
-/// Why the status that `unit` reports is not that of a ready voter among exactly `units`, if so.
+/// Why the status that `unit` reports is not that of a ready voter or replica among exactly `units`, if so.
 pub fn wrong_members(unit: &str, told: &Value, units: &[String]) -> Option<String> {
     let mut wanted: Vec<String> = units.iter().map(|unit| unit.replace('/', "-")).collect();
     wanted.sort();
@@ -418,7 +423,7 @@ pub fn wrong_members(unit: &str, told: &Value, units: &[String]) -> Option<Strin
     if names != wanted {
         return Some(format!("{unit} knows members {names:?}, the units are {wanted:?}"));
     }
-    if told["is_learner"] == true {
+    if told["is_learner"] == true && told["is_replica"] != true {
         return Some(format!("{unit} is a learner"));
     }
     (told["state"] != "member" || told["is_ready"] != true)

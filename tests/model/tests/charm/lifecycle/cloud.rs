@@ -27,7 +27,7 @@ pub struct Pace {
     pub timeout: Duration,
 }
 
-fn is_real() -> bool {
+pub fn is_real() -> bool {
     env::var_os("QUORATE_TEST_JUJU").is_some_and(|value| value == "1")
 }
 

@@ -11,7 +11,7 @@ pub use self::workstation::{CHARM, Workstation};
 use quorate_tests::cases;
 
 use crate::common::Suite;
-use crate::readme;
+use crate::{readme, sites};
 
 pub fn add(suite: &mut Suite<'_>) {
     let etcdctl = quorate_tests::etcdctl().ok_or_else(|| "no etcdctl on this machine".to_owned());
@@ -22,6 +22,8 @@ pub fn add(suite: &mut Suite<'_>) {
         readme::guide_for_recovery_runs_as_printed,
         lost_unit::a_dead_raft_leader_is_replaced_and_cleaned_up
     );
+    let zones = if cloud::is_real() { Err("needs the guide's zones".to_owned()) } else { Ok(()) };
+    cases!(suite.case_with(zones), sites::guide_for_sites_runs_as_printed_with_juju);
     for (name, juju, variable) in cloud::refreshes() {
         let charm = std::env::var(variable).map_err(|_| {
             format!("needs a released charm in {variable}: run `cargo xtask test --all`")

@@ -27,6 +27,8 @@ const IDLE_MAX: Duration = Duration::from_secs(1);
 
 /// Dropping it destroys the model.
 pub struct Workstation {
+    /// The option `max-voters`, which a healthy cluster follows.
+    pub voters_max: usize,
     pub(super) cloud: Cloud,
     directory: TempDir,
     model: String,
@@ -43,7 +45,7 @@ impl Workstation {
         let model = directory.path().file_name().unwrap().to_str().unwrap().to_lowercase();
         let add =
             format!("juju add-model {model} --no-switch --config update-status-hook-interval=1m");
-        let mut juju = Self { cloud, directory, model, owns_model: false };
+        let mut juju = Self { voters_max: usize::MAX, cloud, directory, model, owns_model: false };
         juju.run(&add);
         juju.owns_model = true;
         juju.run(juju.cloud.setup());
@@ -234,8 +236,9 @@ impl Workstation {
 
     fn health(&self) -> Result<(), String> {
         let units = self.units();
-        let plural = if units.len() == 1 { "" } else { "s" };
-        let healthy = format!("Healthy with {} known peer{plural}", units.len());
+        let voters = units.len().min(self.voters_max);
+        let plural = if voters == 1 { "" } else { "s" };
+        let healthy = format!("Healthy with {voters} known peer{plural}");
         for (name, unit) in &units {
             let shown = &unit["workload-status"];
             let message = shown["message"].as_str().unwrap_or_default();
