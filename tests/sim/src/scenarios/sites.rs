@@ -6,9 +6,9 @@ use api::etcdserverpb::PutRequest;
 
 use super::{Scenario, Script};
 use crate::faults::Fault;
-use crate::machine::clock;
 use crate::machine::disk::Disks;
 use crate::machine::network::{MachineId, SMALL_PACKET_BYTES_MAX};
+use crate::machine::{clock, limits};
 use crate::setup::{Setup, Sites};
 
 pub const ALL: &[Scenario] = &[
@@ -22,11 +22,12 @@ pub const ALL: &[Scenario] = &[
     ("tiebreaker_with_a_hung_disk_slows_no_write", tiebreaker_with_a_hung_disk_slows_no_write),
 ];
 
-/// How long priorities move no leadership after a transfer, less a margin.
-const BACKOFF_S: u64 = 590;
+/// How long priorities move no leadership after a transfer. The default of ten minutes takes too long to simulate.
+const BACKOFF_S: u64 = 60;
 
 /// A healthy cluster with one member for each letter of `zones`.
 fn running(zones: &str, priorities: &[u8]) -> Script {
+    limits::set("leader backoff seconds", BACKOFF_S as u32);
     let sites = Sites { priorities: priorities.to_vec(), ..Sites::in_zones(zones) };
     Script::running(Setup { sites, ..Setup::of_size(zones.len()) })
 }
@@ -73,7 +74,7 @@ fn preferred_member_behind_a_black_hole() -> Script {
     let mut script = running("abc", &[2]);
     expect_leader(&mut script, 30, 0);
     script.clients.set_read_only(true);
-    script.wait(BACKOFF_S + 20);
+    script.wait(BACKOFF_S);
     script.suffer(Fault::PowerCut(vec![0]), 5);
     script.expect_healthy(8);
     script.begin(Fault::MtuBlackHole(0));
@@ -88,16 +89,16 @@ fn preferred_member_behind_a_black_hole() -> Script {
 fn preferred_member_flaps() -> Script {
     let mut script = running("abc", &[2]);
     script.clients.set_read_only(true);
-    let (end, mut took_over_at) = (clock::now() + Duration::from_secs(2 * BACKOFF_S), Vec::new());
+    let (end, mut took_over_at) = (clock::now() + Duration::from_secs(3 * BACKOFF_S), Vec::new());
     while clock::now() < end {
         script.suffer(Fault::PowerCut(vec![0]), 5);
-        if script.run_until(Duration::from_secs(30), |it| it.cluster.leader() == Some(0)) {
+        if script.run_until(Duration::from_secs(20), |it| it.cluster.leader() == Some(0)) {
             took_over_at.push(clock::now().as_secs());
             script.wait(1);
         }
     }
-    let is_rare = took_over_at.array_windows().all(|[one, next]| next - one >= BACKOFF_S);
-    assert!(is_rare && !took_over_at.is_empty(), "it has taken over at {took_over_at:?} s");
+    let is_rare = took_over_at.array_windows().all(|[one, next]| next - one >= BACKOFF_S - 1);
+    assert!(is_rare && took_over_at.len() > 1, "it has taken over at {took_over_at:?} s");
     script.clients.set_read_only(false);
     script
 }
@@ -114,14 +115,16 @@ fn operator_overrides_the_preferred_leader() -> Script {
 fn stays_away_after(depose: fn(&mut Script)) -> Script {
     let mut script = running("abcab", &[2]);
     expect_leader(&mut script, 30, 0);
-    script.wait(60);
+    script.clients.set_read_only(true);
+    script.wait(BACKOFF_S);
+    script.clients.set_read_only(false);
     depose(&mut script);
     script.clients.set_read_only(true);
-    expect_no_leadership(&mut script, 30, 0);
+    expect_no_leadership(&mut script, 15, 0);
     // The preferred member is down, so that it does not win this election.
     let successor = script.leader();
     script.suffer(Fault::PowerCut(vec![0, successor]), 8);
-    expect_no_leadership(&mut script, BACKOFF_S - 50, 0);
+    expect_no_leadership(&mut script, BACKOFF_S - 35, 0);
     expect_leader(&mut script, 60, 0);
     script.clients.set_read_only(false);
     script

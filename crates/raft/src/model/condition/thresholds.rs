@@ -122,7 +122,8 @@ impl Thresholds {
             // The clients have written again by then, and the others have told of any backoff.
             tiebreaker_leads: 2 * unit,
             // Every transfer costs the clients a short pause, and extends their leases.
-            backoff: timers.scaled(600 * SECOND),
+            backoff: timers
+                .scaled(host::limit::<u32>("leader backoff seconds", 600, 60..=600) * SECOND),
             // If the clients overload every link, an idle follower passes the measurement and then leads no better.
             links_backoff: 30 * unit,
 
