@@ -309,8 +309,9 @@ fn counts_no_job_as_a_member() {
     let spread = &it.pod()["topologySpreadConstraints"][0];
     assert_eq!(spread["topologyKey"], "topology.kubernetes.io/zone");
     assert_eq!(spread["whenUnsatisfiable"], "ScheduleAnyway");
-    assert_eq!(spread["labelSelector"], it.workload()["spec"]["selector"]);
     let apart = &it.pod()["affinity"]["podAntiAffinity"];
+    let members = &apart["requiredDuringSchedulingIgnoredDuringExecution"][0]["labelSelector"];
+    assert_eq!(spread["labelSelector"], *members);
     for selector in [
         &it.one("PodDisruptionBudget")["spec"]["selector"],
         &it.one("PodMonitor")["spec"]["selector"],
