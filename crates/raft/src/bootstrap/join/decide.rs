@@ -82,6 +82,8 @@ pub(super) struct DirectoryMarks {
     pub(super) is_unstarted_restore: bool,
     /// The member was found to have writes that the successor of its cluster lacks.
     pub(super) holds_writes: bool,
+    /// The member has joined, and has received no data yet. Read only together with the history.
+    pub(super) awaits_data: bool,
 }
 
 /// The member's settings, and what the witness, the backups and the platform report.

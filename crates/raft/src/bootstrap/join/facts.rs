@@ -228,6 +228,7 @@ impl JoinProcedure<'_> {
             && facts.answers.iter().any(|peer| may_lack_writes(peer, cluster_id))
         {
             facts.history = blocking(|| stored_history(directory, cluster_id))?;
+            facts.marks.awaits_data = is_resuming && blocking(|| has_received_nothing(directory));
         }
         let successor = facts.successor.as_ref().map(|successor| successor.cluster);
         drop_foreign_peers(&mut facts.answers, &mut facts.boot, successor);
@@ -250,6 +251,7 @@ impl JoinProcedure<'_> {
             is_recovery_due: self.settings.finding == Some(RestartCause::QuorumLost),
             is_unstarted_restore: blocking(|| is_unstarted_restore(directory)),
             holds_writes: blocking(|| directory.boot_record(BootRecord::Diverged))?.is_some(),
+            awaits_data: false,
         })
     }
 
@@ -485,12 +487,15 @@ fn is_unstarted_restore(directory: &DataDir) -> bool {
 }
 
 fn was_removed_without_data(directory: &DataDir) -> bool {
+    directory.identity().is_some_and(|identity| identity.standing == MembershipStatus::Removed)
+        && has_received_nothing(directory)
+}
+
+fn has_received_nothing(directory: &DataDir) -> bool {
     let is_log_empty = || match StoredLog::open(directory.log_directory()) {
         Ok(log) => log.state().last.is_none(),
         Err(error) => matches!(error, LogError::Missing { .. }),
     };
     // A member that has noted its peers has data, so its log, which may be long, need not be read.
-    directory.identity().is_some_and(|identity| identity.standing == MembershipStatus::Removed)
-        && directory.note(Note::Peers).is_ok_and(|peers| peers.is_empty())
-        && is_log_empty()
+    directory.note(Note::Peers).is_ok_and(|peers| peers.is_empty()) && is_log_empty()
 }

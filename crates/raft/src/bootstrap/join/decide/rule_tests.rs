@@ -151,6 +151,17 @@ fn rule_2_a_disk_of_another_member_token_or_cluster_is_foreign() {
     assert_eq!(plainly(Valid, &[other, leaderless()]), JoinAction::Resume);
 }
 
+/// The member's own cluster may have replaced the other, and be down for a moment.
+#[test]
+fn rule_2_a_member_that_awaits_its_first_data_is_not_foreign() {
+    let mut other = quorate();
+    other.found.cluster = 9;
+    other.found.members.truncate(1);
+    let marks = DirectoryMarks { awaits_data: true, ..DirectoryMarks::default() };
+    let action = evaluated(Valid, &[other], |_| {}, |now| decide(&JoinInputs { marks, ..*now }));
+    assert_eq!(action, JoinAction::Resume);
+}
+
 #[test]
 fn rule_2_a_changed_token_is_accepted_only_for_the_witnessed_cluster() {
     let with = |memory, owner: &str| {
@@ -553,21 +564,41 @@ fn rule_20_unlisted_member_does_not_bootstrap() {
     );
 }
 
+fn loss_verdict(voters: u64, answers: &[SeedResponse], platform: &Platform) -> LossVerdict {
+    let own = LeaderlessMember {
+        cluster: CLUSTER,
+        member: 1,
+        agent: agent("a"),
+        last: (2, 5),
+        voters: vec![(1..=voters).collect()],
+        members: agents(),
+        witnessed: Vec::new(),
+        silent_seed: None,
+    };
+    own.verdict(answers, platform)
+}
+
+#[test]
+fn quorum_loss_counts_no_replica_as_a_voter_and_discards_none_of_its_writes() {
+    let beside_replica = |last, size| {
+        let mut replica = holder("r", DiskState::Running(Running { last, ..Running::default() }));
+        replica.found = leaderless().found;
+        replica.found.responder =
+            Some(Responder { member: 9, bootstrap_status: BootstrapStatus::None });
+        replica.presence.as_mut().expect("a presence").is_replica = true;
+        let platform = Platform { desired_size: Some(size), ..Platform::default() };
+        loss_verdict(3, &[empty("b"), empty("c"), replica], &platform)
+    };
+    assert_eq!(beside_replica(Some((2, 5)), 3), LossVerdict::Recover);
+    assert_eq!(beside_replica(Some((2, 6)), 3), LossVerdict::LeaveToOperator("r".to_owned()));
+    let with_silent_voter = beside_replica(Some((2, 5)), 4);
+    assert!(matches!(with_silent_voter, LossVerdict::Await(_)), "{with_silent_voter:?}");
+}
+
 #[test]
 fn quorum_loss_needs_every_response_and_the_longest_log_recovers() {
     let recovers = |voters: u64, answers: &[SeedResponse], platform: &Platform| {
-        let voters = vec![(1..=voters).collect()];
-        let own = LeaderlessMember {
-            cluster: CLUSTER,
-            member: 1,
-            agent: agent("a"),
-            last: (2, 5),
-            voters,
-            members: agents(),
-            witnessed: Vec::new(),
-            silent_seed: None,
-        };
-        own.verdict(answers, platform) == LossVerdict::Recover
+        loss_verdict(voters, answers, platform) == LossVerdict::Recover
     };
     let unknown = Platform::default();
     assert!(recovers(3, &[empty("b"), holder("c", DiskState::Corrupt)], &unknown));

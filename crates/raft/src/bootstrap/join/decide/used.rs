@@ -316,7 +316,8 @@ fn misplaced(now: &JoinInputs<'_>, cluster: u64) -> Option<JoinAction> {
         return Some(supersede(now, cluster));
     }
     let own_cluster_responds = now.answers.iter().any(|peer| peer.found.cluster == cluster);
-    if own_cluster_responds {
+    // The data tells which clusters came before this one. Until it arrives, any other cluster may be one of them.
+    if own_cluster_responds || now.marks.awaits_data {
         return None;
     }
     // The members of a cluster that this one has replaced stop when they meet it. A restored directory that clients have
