@@ -48,8 +48,9 @@ async fn follow_verdicts(
     orders: mpsc::Sender<Handover>,
 ) {
     let (mut probe, mut probe_outcome) = (Fuse::terminated(), None);
+    let (mut reach, mut reach_outcome) = (Fuse::terminated(), None);
     loop {
-        let sample = sampler.sample(probe_outcome.take());
+        let sample = sampler.sample(probe_outcome.take(), reach_outcome.take());
         let mut verdict = judge.step(Instant::now(), &sample);
         if let Some(order) = verdict.handover.take() {
             // If the queue is full, a transfer is about to begin anyway.
@@ -58,15 +59,18 @@ async fn follow_verdicts(
         if verdict.wants_probe && probe.is_terminated() {
             probe = sampler.probe(shared.commit_empty_entry(sampler.limits.prompt_write)).fuse();
         }
+        if verdict.wants_reach && reach.is_terminated() {
+            reach = Box::pin(shared.reaches_quorum_promptly(0)).fuse();
+        }
         let mut pause = std::pin::pin!(sampler.pause(&sample, verdict.condition.serves));
         publish(shared, verdict);
-        tokio::select! {
-            biased;
-            has_passed = &mut probe => {
-                probe_outcome = Some(has_passed);
-                pause.await;
+        loop {
+            tokio::select! {
+                biased;
+                has_passed = &mut probe => probe_outcome = Some(has_passed),
+                has_passed = &mut reach => reach_outcome = Some(has_passed),
+                () = &mut pause => break,
             }
-            () = &mut pause => {}
         }
     }
 }

@@ -68,9 +68,13 @@ impl Shared {
     pub(super) async fn answer_reach(&self, mut payload: Bytes) -> Result<Bytes, Error> {
         let bytes =
             u64::parse(&mut payload).map_err(|it| Error::InvalidArgument(it.to_string()))?;
+        Ok(self.reaches_quorum_promptly(bytes).await.then(|| self.last_log_index()).to_bytes())
+    }
+
+    /// Whether this member gets messages of about `bytes` to a quorum, and large responses back, in good time.
+    pub(super) async fn reaches_quorum_promptly(&self, bytes: u64) -> bool {
         let measuring = self.reaches_quorum(bytes.clamp(MESSAGE_BYTES_MIN, MESSAGE_BYTES_MAX));
-        let outcome = timeout(self.service.limits.prompt_write, measuring).await;
-        Ok((outcome == Ok(true)).then(|| self.last_log_index()).to_bytes())
+        timeout(self.service.limits.prompt_write, measuring).await == Ok(true)
     }
 
     pub(super) fn last_log_index(&self) -> u64 {

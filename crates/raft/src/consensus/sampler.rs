@@ -13,7 +13,6 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::consensus::backoff::Backoff;
-use crate::consensus::group_commit::Backlog;
 use crate::consensus::leadership::Leadership;
 use crate::consensus::placements::Placements;
 use crate::consensus::service::PeerReports;
@@ -38,7 +37,6 @@ pub(crate) struct Sampler {
     pub(crate) leadership: watch::Receiver<Leadership>,
     pub(crate) role: watch::Receiver<RaftServerMetrics<TypeConfig>>,
     pub(crate) reports: Arc<PeerReports>,
-    pub(crate) backlog: Arc<Backlog>,
     pub(crate) placements: Arc<Placements>,
     pub(crate) backoff: Arc<Backoff>,
     pub(crate) request_timeout: Duration,
@@ -69,8 +67,8 @@ impl LongestSync {
 }
 
 impl Sampler {
-    /// `probe` is the outcome of a probe that has ended since the previous sample.
-    pub(super) fn sample(&self, probe: Option<bool>) -> Sample {
+    /// `probe` and `reach` are the outcomes of the measurements that have ended since the previous sample.
+    pub(super) fn sample(&self, probe: Option<bool>, reach: Option<bool>) -> Sample {
         let (local, own) = (&self.local, self.local.member);
         let leadership = *self.leadership.borrow();
         let membership = self.role.borrow().membership_config.clone();
@@ -80,9 +78,7 @@ impl Sampler {
         let other_voters = membership.voter_ids().filter(|id| *id != own);
         let waiters = &local.machine.waiters;
         let writes = waiters.in_flight();
-        // Finding the oldest write scans all of them.
-        let is_worth_a_scan = (1..=self.limits.light_writes_max).contains(&writes);
-        let deadline = if is_worth_a_scan { waiters.earliest_deadline() } else { None };
+        let deadline = if writes > 0 { waiters.earliest_deadline() } else { None };
         let (_, last) = self.log.state();
         Sample {
             own,
@@ -106,8 +102,8 @@ impl Sampler {
             writes,
             write_bytes: waiters.bytes_in_flight(),
             oldest_write: deadline.map(|deadline| deadline - self.request_timeout),
-            backlog_since: *self.backlog.lock(),
             probe,
+            reach,
             peers: other_voters.map(|id| self.reports.peer(id, local)).collect(),
         }
     }

@@ -362,6 +362,7 @@ impl Session {
                     headroom_bytes: self.shared.headroom_bytes(),
                     placement: self.shared.placements.own.clone(),
                     backoff: self.shared.backoff.left(),
+                    do_writes_wait: self.shared.service.do_writes_wait(),
                 };
                 let reply = Frame::new(Kind::Reply, frame.number, response.to_bytes());
                 self.replies.send(reply).await.map_err(|_| io::ErrorKind::BrokenPipe.into())

@@ -95,6 +95,8 @@ pub(crate) struct EchoResponse {
     pub(crate) headroom_bytes: u64,
     pub(crate) placement: Placement,
     pub(crate) backoff: BackoffLeft,
+    /// A write through the member has waited for longer than a commit may take.
+    pub(crate) do_writes_wait: bool,
 }
 
 /// Protocol 6 ends after the headroom, and ignores what follows.
@@ -106,16 +108,25 @@ impl Wire for EchoResponse {
         self.headroom_bytes.put(buffer);
         self.placement.put(buffer);
         self.backoff.put(buffer);
+        self.do_writes_wait.put(buffer);
     }
     fn parse(bytes: &mut Bytes) -> Result<Self> {
         let (applied, condition) = (u64::parse(bytes)?, Condition::parse(bytes)?);
         let (log_speed, headroom_bytes) = (LogSpeed::parse(bytes)?, u64::parse(bytes)?);
-        let (placement, backoff) = if bytes.is_empty() {
+        let (placement, backoff, do_writes_wait) = if bytes.is_empty() {
             Default::default()
         } else {
-            (Placement::parse(bytes)?, BackoffLeft::parse(bytes)?)
+            (Placement::parse(bytes)?, BackoffLeft::parse(bytes)?, bool::parse(bytes)?)
         };
-        Ok(Self { applied, condition, log_speed, headroom_bytes, placement, backoff })
+        Ok(Self {
+            applied,
+            condition,
+            log_speed,
+            headroom_bytes,
+            placement,
+            backoff,
+            do_writes_wait,
+        })
     }
 }
 
@@ -368,6 +379,7 @@ mod tests {
         let placed = EchoResponse {
             placement: Placement { leader_priority: 0, ..Placement::default() },
             backoff: BackoffLeft { automatic_ms: 1, operator_ms: 2, links_ms: 3 },
+            do_writes_wait: true,
             ..plain
         };
         assert_eq!(placed.to_bytes()[..18], [0; 18]);

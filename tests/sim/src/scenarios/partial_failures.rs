@@ -40,6 +40,7 @@ pub const ALL: &[Scenario] = &[
     ("only_forwarded_writes_of_five_meet_a_black_hole", || {
         only_forwarded_writes_meet_a_black_hole(5)
     }),
+    ("only_client_of_a_cluster_meets_a_black_hole", only_client_meets_a_black_hole),
 ];
 
 const FIREWALL_IDLE_MAX: Duration = Duration::from_secs(5);
@@ -124,6 +125,23 @@ fn only_forwarded_writes_meet_a_black_hole(size: usize) -> Script {
         outcome.expect("a large write commits");
         assert_eq!(script.terms()[follower], next_term, "the leader has changed more than once");
     }
+    script.clients.set_read_only(false);
+    script.expect_same_members(40, &before)
+}
+
+/// Nothing else commits, and the other follower has no client.
+fn only_client_meets_a_black_hole() -> Script {
+    let mut script = Script::running(Setup::of_size(3));
+    let (before, faulty, follower) = (script.member_ids(), script.leader(), script.followers()[0]);
+    script.clients.set_read_only(true);
+    script.wait(2);
+    script.begin(Fault::MtuBlackHole(faulty));
+    let value = vec![b' '; SMALL_PACKET_BYTES_MAX].into();
+    let put = PutRequest { key: "k".into(), value, ..PutRequest::default() };
+    drop(script.clients.call::<()>(follower, "KV/Put", put.clone()));
+    script
+        .expect(4, "another member leads", |it| it.cluster.leader().is_some_and(|id| id != faulty));
+    script.call::<()>(follower, "KV/Put", put).expect("a large write commits");
     script.clients.set_read_only(false);
     script.expect_same_members(40, &before)
 }

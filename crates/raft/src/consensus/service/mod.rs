@@ -52,6 +52,10 @@ impl ServiceState {
     pub(crate) fn log_speed(&self) -> LogSpeed {
         self.verdict.lock().log_speed
     }
+
+    pub(crate) fn do_writes_wait(&self) -> bool {
+        self.verdict.lock().do_writes_wait
+    }
 }
 
 impl Shared {

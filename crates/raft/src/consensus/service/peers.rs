@@ -27,9 +27,10 @@ impl PeerReports {
 
     /// Records an echo response that arrives when this member's log ends at `end`.
     pub(crate) fn record(&self, peer: u64, response: &EchoResponse, end: LogEnd) {
-        let EchoResponse { applied, condition, log_speed, headroom_bytes, .. } = *response;
+        let EchoResponse { applied, condition, log_speed, headroom_bytes, do_writes_wait, .. } =
+            *response;
         let (received, priority) = (Instant::now(), response.placement.priority());
-        let report = Report { received, applied, condition, log_speed, priority };
+        let report = Report { received, applied, condition, log_speed, priority, do_writes_wait };
         self.reports.lock().insert(peer, report);
         self.headrooms.lock().entry(peer).or_default().record(headroom_bytes, applied, end);
     }

@@ -41,8 +41,11 @@ pub(crate) struct Judge {
     leaderless_for: Duration,
 
     uncommitted: Uncommitted,
-    /// How long entries or forwarded writes have waited for this leader's links. Shrinks slowly while they do not.
+    /// How long entries have waited for this leader's links. Shrinks slowly while they do not.
     blocking_for: Duration,
+    /// A follower keeps up with this leader, and yet the writes through it wait.
+    forwarded_writes_wait: Streak,
+    reach_asked_at: Option<Instant>,
     handover: Option<StartedHandover>,
     preference: Preference,
 
@@ -102,6 +105,8 @@ impl Judge {
             leaderless_for: Duration::ZERO,
             uncommitted: Uncommitted::default(),
             blocking_for: Duration::ZERO,
+            forwarded_writes_wait: Streak::default(),
+            reach_asked_at: None,
             handover: None,
             preference: Preference::default(),
             episode: None,
@@ -120,7 +125,8 @@ impl Judge {
 
         // A prompt member has applied this index.
         let due = self.last_index.note(now, sample.last_index, self.limits.prompt_commit);
-        self.measure_blocking(now, pause, sample, due);
+        self.measure_blocking(now, pause, sample);
+        let wants_reach = self.judge_forwarding(now, sample, due);
         self.preference.note(now, sample, due);
         let handover = self.judge_leadership(now, sample, due);
         let under_way =
@@ -148,8 +154,12 @@ impl Judge {
             log_speed: self.log_speed(now),
             do_stalled_logs_block_commits: !sample
                 .is_quorum(!condition.is_log_stalled, is_not_stalled),
+            do_writes_wait: sample
+                .oldest_write
+                .is_some_and(|began| now >= began + self.limits.prompt_commit),
             shedding,
             wants_probe: shedding != Shedding::Off && !is_sick && has_prompt_leader(sample),
+            wants_reach,
             handover,
             stands_aside,
         }
@@ -257,7 +267,7 @@ impl Judge {
 
     /// A leader blocks commits while an entry is overdue, and followers that are a quorum without the leader have
     /// reported sound disks since then. Large entries get the time that a slow link needs.
-    fn measure_blocking(&mut self, now: Instant, pause: Duration, sample: &Sample, due: u64) {
+    fn measure_blocking(&mut self, now: Instant, pause: Duration, sample: &Sample) {
         if !sample.is_leader {
             self.uncommitted.clear(sample.appended_bytes);
             self.blocking_for = Duration::ZERO;
@@ -271,7 +281,7 @@ impl Judge {
             is_overdue
                 && sample.is_quorum(false, |peer| has_reported_sound_disks(peer, reported_from))
         });
-        if blocks_entries || self.blocks_forwarded_writes(now, sample, due) {
+        if blocks_entries {
             self.blocking_for = self.limits.blocking_leader_after.min(self.blocking_for + pause);
         } else {
             let forgotten = pause / self.limits.blocking_forgotten_slower;
@@ -279,17 +289,23 @@ impl Judge {
         }
     }
 
-    /// Whether the writes through a quorum of followers do not reach this leader, and another leader may do better.
-    fn blocks_forwarded_writes(&self, now: Instant, sample: &Sample, due: u64) -> bool {
+    /// Writes that do not reach a leader leave its commits prompt. Returns whether it should measure its own links.
+    fn judge_forwarding(&mut self, now: Instant, sample: &Sample, due: u64) -> bool {
         let limits = &self.limits;
-        let is_overloaded = sample.backlog_since.is_some_and(|at| now >= at + limits.prompt_commit);
-        if is_overloaded {
-            return false;
+        let mut reports = sample.peers.iter().filter_map(|peer| peer.report);
+        let do_writes_wait = reports.any(|report| {
+            let is_recent = now < report.received + limits.prompt_commit;
+            is_recent && report.do_writes_wait && report.applied >= due
+        });
+        let is_suspect = sample.is_leader && do_writes_wait;
+        self.forwarded_writes_wait.note(now, is_suspect);
+        let is_due = is_suspect
+            && sample.backoff.links_ms == 0
+            && self.reach_asked_at.is_none_or(|at| now - at >= limits.reach_pause);
+        if is_due {
+            self.reach_asked_at = Some(now);
         }
-        sample.is_quorum(false, |peer| {
-            let is_recent = peer.report.is_some_and(|it| now < it.received + limits.prompt_commit);
-            is_recent && only_its_writes_wait(peer, due)
-        })
+        is_due
     }
 
     /// Returns the order to transfer leadership, at most one in each `handover_pause`. A leader with very slow fsyncs
@@ -317,7 +333,11 @@ impl Judge {
             let unfit = sample.peers_that(|peer| peer.reports(|it| it.is_log_stalled));
             return Some(Handover { cause: HandoverCause::StalledLog, unfit, waiting_bytes });
         }
-        if self.blocking_for >= self.limits.blocking_leader_after && sample.backoff.links_ms == 0 {
+        // The follower's reports have kept coming, so the measurement has not failed for an outage.
+        let blocks_writes = sample.reach == Some(false)
+            && self.forwarded_writes_wait.has_lasted(now, self.limits.prompt_write);
+        let blocks_entries = self.blocking_for >= self.limits.blocking_leader_after;
+        if (blocks_entries || blocks_writes) && sample.backoff.links_ms == 0 {
             let unfit = sample.peers_that(|peer| {
                 peer.reports(Condition::is_impaired) && !only_its_writes_wait(peer, due)
             });

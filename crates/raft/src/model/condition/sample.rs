@@ -41,12 +41,12 @@ pub(crate) struct Sample {
     /// The number and size of the writes through this member that are in flight.
     pub(crate) writes: usize,
     pub(crate) write_bytes: usize,
-    /// When the oldest of those writes began. Not measured beyond `light_writes_max`.
+    /// When the oldest of those writes began.
     pub(crate) oldest_write: Option<Instant>,
-    /// Since when the proposals of any members have queued at this leader without a break.
-    pub(crate) backlog_since: Option<Instant>,
     /// Whether the probe that has ended since the previous sample has passed.
     pub(crate) probe: Option<bool>,
+    /// The same for this leader's exchange of large messages with a quorum.
+    pub(crate) reach: Option<bool>,
 
     /// The other voters.
     pub(crate) peers: Vec<Peer>,
@@ -80,6 +80,7 @@ pub(crate) struct Report {
     pub(crate) condition: Condition,
     pub(crate) log_speed: LogSpeed,
     pub(crate) priority: u8,
+    pub(crate) do_writes_wait: bool,
 }
 
 /// Whether a peer's echo responses arrive.

@@ -38,6 +38,7 @@ pub(crate) struct Thresholds {
     pub(crate) link_allowance_max: Duration,
     pub(crate) blocking_leader_after: Duration,
     pub(crate) blocking_forgotten_slower: u32,
+    pub(crate) reach_pause: Duration,
     pub(crate) drain_above_sync: Duration,
     pub(crate) drain: Duration,
     pub(crate) handover_takes: Duration,
@@ -109,6 +110,8 @@ impl Thresholds {
             blocking_leader_after: unit.mul_f64(1.5),
             // A link that loses packets lets some entries through promptly.
             blocking_forgotten_slower: 8,
+            // Each measurement opens a connection to every voter.
+            reach_pause: 2 * unit,
             // To follow a successor, a leader syncs its pending entries and two votes. That then outlasts 5 s.
             drain_above_sync: 3 * SECOND / 4,
             // One pause to steer the clients away, and two for their last writes.
@@ -156,5 +159,19 @@ impl Thresholds {
     pub(super) fn link_allowance(&self, bytes: u64) -> Duration {
         let seconds = bytes as f64 / self.link_bytes_per_second as f64;
         self.link_allowance_max.min(Duration::from_secs_f64(seconds))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The simulator's scripts shorten this pause, and show that it is kept.
+    #[test]
+    fn priorities_pause_for_ten_minutes_at_any_election_timeout() {
+        for election_timeout in [SECOND / 10, SECOND, 5 * SECOND] {
+            let limits = Thresholds::new(election_timeout, Timers::default(), true);
+            assert_eq!(limits.backoff, Duration::from_mins(10));
+        }
     }
 }

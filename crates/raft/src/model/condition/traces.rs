@@ -32,12 +32,14 @@ struct World {
     sample: Sample,
     /// The words of [`World::report`], one for each peer of the sample.
     behaviours: Vec<String>,
-    /// The parts of `log`, `database`, `commits`, `applying` and `probes` that do not work.
+    /// The parts of `log`, `database`, `commits`, `applying`, `probes` and `links` that do not work.
     stopped: Vec<String>,
     /// The peers whose priority is not the default.
     priorities: BTreeMap<u64, u8>,
     entry_bytes: u64,
     wants_probe: bool,
+    /// When the leader's running measurement of its links began.
+    reach_began: Option<Instant>,
 }
 
 impl World {
@@ -64,8 +66,8 @@ impl World {
             writes: 0,
             write_bytes: 0,
             oldest_write: None,
-            backlog_since: None,
             probe: None,
+            reach: None,
             peers: Vec::new(),
         };
         let mut world = Self {
@@ -78,6 +80,7 @@ impl World {
             priorities: BTreeMap::new(),
             entry_bytes: 300,
             wants_probe: false,
+            reach_began: None,
         };
         world.change("voters 1,2,3");
         for _ in 0..WARM_UP_STEPS {
@@ -108,7 +111,7 @@ impl World {
                     self.behaviours[number(id) as usize - 2] = behaviour.to_owned();
                 }
             }
-            [part @ ("log" | "database" | "commits" | "applying" | "probes"), "stop"] => {
+            [part @ ("log" | "database" | "commits" | "applying" | "probes" | "links"), "stop"] => {
                 self.stopped.push(part.to_owned());
             }
             [part, "resume"] => self.stopped.retain(|stopped| stopped != part),
@@ -129,7 +132,6 @@ impl World {
             ["backoff", "links"] => sample.backoff.links_ms = 1,
             ["backoff", "ends"] => sample.backoff = BackoffLeft::default(),
             ["join", state @ ("begins" | "ends")] => sample.is_changing_members = state == "begins",
-            ["backlog"] => sample.backlog_since = Some(self.now),
             ["suspended", seconds, "s"] => self.now += Duration::from_secs(number(seconds)),
             _ => panic!("unknown change: {change}"),
         }
@@ -151,6 +153,9 @@ impl World {
             sample.applied = sample.committed;
         }
         sample.probe = self.wants_probe.then(|| works("probes"));
+        let has_ended =
+            |at: &mut Instant| works("links") || self.now >= *at + self.limits.prompt_write;
+        sample.reach = self.reach_began.take_if(has_ended).map(|_| works("links"));
         for at in 0..self.sample.peers.len() {
             let report = self.report(at).or(self.sample.peers[at].report);
             let recent = report.filter(|it| self.now - it.received < self.limits.silent_after);
@@ -164,6 +169,7 @@ impl World {
         }
         let verdict = self.judge.step(self.now, &self.sample);
         self.wants_probe = verdict.wants_probe;
+        self.reach_began = self.reach_began.or(verdict.wants_reach.then_some(self.now));
         self.now += SAMPLE_PAUSE;
         verdict
     }
@@ -178,7 +184,7 @@ impl World {
         let lagging = Condition { is_lagging: true, ..unready };
         let stalled = Condition { is_log_stalled: true, ..Condition::default() };
         let (condition, log_speed) = match self.behaviours[at].as_str() {
-            "serves" => (serving, LogSpeed::Fast),
+            "serves" | "waiting" => (serving, LogSpeed::Fast),
             "slow" => (serving, LogSpeed::Slow),
             "was-slow" => (serving, LogSpeed::RecentlySlow),
             "unready" => (unready, LogSpeed::Fast),
@@ -190,7 +196,8 @@ impl World {
         };
         let applied = if self.behaviours[at] == "behind" { 0 } else { sample.committed };
         let priority = self.priorities.get(&sample.peers[at].id).map_or(PRIORITY_DEFAULT, |it| *it);
-        Some(Report { received: self.now, applied, condition, log_speed, priority })
+        let do_writes_wait = condition.is_lagging || self.behaviours[at] == "waiting";
+        Some(Report { received: self.now, applied, condition, log_speed, priority, do_writes_wait })
     }
 }
 
@@ -208,6 +215,7 @@ fn describe(verdict: &Verdict) -> String {
         (verdict.do_stalled_logs_block_commits, "no quorum of logs"),
         (*shedding == Shedding::NewCalls, "sheds new calls"),
         (*shedding == Shedding::AllCalls, "sheds all calls"),
+        (verdict.wants_reach, "measures its links"),
         (order.is_some(), order.as_deref().unwrap_or_default()),
         (verdict.stands_aside, "stands aside"),
     ];

@@ -11,9 +11,13 @@ pub(crate) struct Verdict {
     pub(crate) log_speed: LogSpeed,
     /// So many voters have a stalled raft log that the rest are no quorum.
     pub(crate) do_stalled_logs_block_commits: bool,
+    /// A write through this member has waited for longer than a commit may take.
+    pub(crate) do_writes_wait: bool,
     pub(crate) shedding: Shedding,
     /// Commit and sync an empty entry, unless such a probe is running.
     pub(crate) wants_probe: bool,
+    /// Exchange large messages with a quorum, unless such an exchange is running.
+    pub(crate) wants_reach: bool,
     /// Transfer leadership now. Only one verdict has this order.
     pub(crate) handover: Option<Handover>,
     /// Start no election, so that another member wins although this one has the longest log.
