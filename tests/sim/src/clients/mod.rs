@@ -33,6 +33,7 @@ use tokio::time::sleep;
 pub use self::final_state::{KEY_RULE, WATCH_RULE};
 pub use self::go_client::{FailedWrite, GoClient, GoClients, WRITE_TIMEOUT};
 use self::grpc::Connection;
+pub use self::grpc::is_unprocessed;
 pub use self::keys::WRITTEN_ONCE;
 pub use self::probes::{Endpoint, PROBE_TIMEOUT, Responses};
 use self::record::Record;

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use super::Simulation;
 use crate::clients::fill::{Filled, Load};
+use crate::clients::is_unprocessed;
 use crate::machine::network::MachineId;
 use crate::{health, trace};
 
@@ -48,8 +49,14 @@ impl Simulation {
     }
 
     pub(super) fn check_deletions(&mut self, server: MachineId) -> Result<(), String> {
-        self.complete(self.clients.read_delete_and_compact(server))
-            .map_err(|error| format!("while space is short, server {server} fails a {error:#}"))
+        let Err(error) = self.complete(self.clients.read_delete_and_compact(server)) else {
+            return Ok(());
+        };
+        // After a restart, these calls may be the first to reveal the full disk. A client then uses another member.
+        if is_unprocessed(&error) && health::sheds(&self.cluster.servers[server]) {
+            return Ok(());
+        }
+        Err(format!("while space is short, server {server} fails a {error:#}"))
     }
 
     pub(super) fn check_put(&mut self, server: MachineId) -> Result<(), String> {

@@ -64,8 +64,7 @@ impl Simulation {
             self.await_servers(&storing)?;
             self.run_for(SHEDDING_SETTLES);
         }
-        let serving = self.serving_members()?;
-        serving.iter().try_for_each(|server| self.check_deletions(*server))?;
+        self.serving_members()?.into_iter().try_for_each(|server| self.check_deletions(server))?;
         if !full(&self.cluster).is_empty() {
             trace::count(format!("rule {FULL_DISK_SERVICE_RULE}"));
         }
@@ -73,7 +72,7 @@ impl Simulation {
         match plan.remedy {
             Remedy::LargerDisks => self.enlarge_quorum(),
             Remedy::Deletion => {
-                self.delete_large_keys(pick(&serving))?;
+                self.delete_large_keys(pick(&self.serving_members()?))?;
                 filled.acknowledged.clear();
             }
         }
