@@ -159,6 +159,18 @@ impl Cluster {
         self.members.len() - 1
     }
 
+    /// Starts a read replica with these additional flags, and returns its index once it serves.
+    pub async fn add_replica(&mut self, flags: &[&str]) -> usize {
+        let seeds = format!("--join-seeds={}", self.members[0].peer_url());
+        let index = self.joining_member("replica");
+        let replica = &mut self.members[index];
+        let flags = ["--replica", &seeds].into_iter().chain(flags.iter().copied());
+        replica.flags_mut().extra.extend(flags.map(str::to_owned));
+        replica.start();
+        replica.ready().await;
+        index
+    }
+
     /// Sets one member's `--initial-cluster` to the `listed` members.
     pub fn set_initial_cluster(&mut self, member: usize, listed: &[usize]) {
         let chosen = listed.iter().map(|&index| &self.members[index]);

@@ -15,6 +15,7 @@ mod mock;
 mod model;
 mod privacy;
 mod races;
+mod replica;
 mod s3;
 mod schedule;
 mod status;
@@ -34,6 +35,7 @@ pub fn add(suite: &mut Suite) {
     cases!(
         suite.on_ours(None),
         history::a_compaction_does_not_hide_a_wipe,
+        replica::replica_continues_the_backups_of_a_voter,
         v2::v2_keys_and_users_are_restored_and_stay_protected,
         limits::limits_are_restored_although_no_key_changed,
         limits::restore_into_a_cluster_outwaits_a_rate_limit,

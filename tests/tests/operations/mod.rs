@@ -13,6 +13,7 @@ mod load;
 mod offline;
 mod ownership;
 mod quota;
+mod replica;
 mod restarts;
 mod restore;
 mod sizes;
@@ -47,7 +48,9 @@ pub fn add(suite: &mut Suite) {
         load::defragmenting_under_load_blocks_nobody,
         load::hashes_agree_while_members_compact_and_write,
         quota::alarm_clears_once_deleted_keys_are_compacted,
-        quota::delete_and_compact_succeed_over_quota
+        quota::delete_and_compact_succeed_over_quota,
+        replica::replica_serves_grpc_json_and_v2,
+        replica::full_replica_costs_the_voters_no_history_and_no_write
     );
     cases!(
         suite.on_ours(cannot_mount()),

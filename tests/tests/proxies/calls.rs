@@ -8,7 +8,7 @@ use crate::proxies::proxy::{Proxy, endpoints};
 
 pub fn add(suite: &mut Suite) {
     cases!(suite.on_each(), grpc_proxy_forwards_calls);
-    cases!(suite.on_ours(None), grpc_proxy_avoids_unreachable_members);
+    cases!(suite.on_ours(None), grpc_proxy_avoids_unreachable_members, proxies_use_a_replica);
 }
 
 fn put(key: &str, value: &str) -> pb::PutRequest {
@@ -21,6 +21,17 @@ fn put(key: &str, value: &str) -> pb::PutRequest {
 
 fn range(key: &str, serializable: bool) -> pb::RangeRequest {
     pb::RangeRequest { key: key.to_owned().into(), serializable, ..Default::default() }
+}
+
+async fn proxies_use_a_replica(server: Server) {
+    let mut cluster = Cluster::start(&server, ClusterConfig::of(1)).await;
+    let index = cluster.add_replica(&[]).await;
+    let endpoints = format!("--endpoints={}", cluster.members[index].client_address());
+    for role in ["grpc-proxy", "gateway"] {
+        let proxy = Proxy::start(&server, &[role, "start", &endpoints]).await;
+        proxy.client().put(put("a", role)).await.unwrap();
+        assert_eq!(proxy.client().range(range("a", false)).await.unwrap().kvs[0].value, role);
+    }
 }
 
 async fn grpc_proxy_forwards_calls(server: Server) {

@@ -25,6 +25,7 @@ pub const ALL: &[Scenario] = &[
     ("replica_becomes_the_cluster_on_command", replica_becomes_the_cluster_on_command),
     ("replica_becomes_a_voter_for_a_planned_move", replica_becomes_a_voter_for_a_planned_move),
     ("replica_in_the_same_zone_follows_a_voter", replica_in_the_same_zone_follows_a_voter),
+    ("replica_follows_the_last_voter", replica_follows_the_last_voter),
     ("voters_follow_their_limit", voters_follow_their_limit),
 ];
 
@@ -138,6 +139,20 @@ fn replica_in_the_same_zone_follows_a_voter() -> Script {
     script.suffer(Fault::ScaleIn(vec![1]), 0);
     script.expect_healthy(40);
     assert_eq!([3, 4].map(|id| is_voter(&script, id)), [false, true]);
+    script.expect_writes();
+    script
+}
+
+fn replica_follows_the_last_voter() -> Script {
+    let sites = Sites { voters_max: Some(1), ..Sites::in_zones("ab") };
+    let mut script =
+        Script::running(Setup { sites, platform: Platform::Hosts, ..Setup::of_size(1) });
+    script.suffer(Fault::ScaleOut(1), 0);
+    script.expect_healthy(40);
+    assert!(!is_voter(&script, 1));
+    script.suffer(Fault::ScaleIn(vec![0]), 0);
+    script.expect(40, "the replica leads", |it| it.cluster.leader() == Some(1));
+    script.expect_healthy(40);
     script.expect_writes();
     script
 }
