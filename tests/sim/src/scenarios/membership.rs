@@ -17,6 +17,7 @@ pub const ALL: &[Scenario] = &[
     ("row_53_initial_member_is_missing", initial_member_is_missing),
     ("row_53_initial_member_is_missing_with_a_witness", initial_member_is_missing_with_a_witness),
     ("quorum_is_lost_as_a_scale_out_begins", quorum_is_lost_as_a_scale_out_begins),
+    ("joined_member_reports_a_vanished_cluster", joined_member_reports_a_vanished_cluster),
     ("voter_is_kept_while_the_other_hangs", voter_is_kept_while_the_other_hangs),
 ];
 
@@ -29,6 +30,19 @@ fn replacement_never_starts() -> Script {
     });
     script.begin(Fault::PowerCut(vec![victim]));
     script.expect_voters(60, 2);
+    script.expect_writes();
+    script
+}
+
+fn joined_member_reports_a_vanished_cluster() -> Script {
+    let mut script = Script::running(Setup { platform: Platform::Hosts, ..Setup::of_size(3) });
+    script.suffer(Fault::ScaleOut(1), 0);
+    script.expect(30, "m3 joins", |it| it.cluster.servers[3].cluster_id().is_some());
+    script.begin(Fault::PowerCut(vec![0, 1, 2]));
+    script.suffer(Fault::PowerCut(vec![3]), 1);
+    script.expect_wait(45, "has admitted this member and no longer responds");
+    script.end_faults();
+    script.expect_healthy(90);
     script.expect_writes();
     script
 }

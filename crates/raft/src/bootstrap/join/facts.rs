@@ -30,6 +30,7 @@ use crate::model::witness::WitnessReading;
 use crate::peer::{
     Discovered, DiskState, InitialMemberIdentity, Presence, RestoreOffer, discover, is_refusal,
 };
+use crate::state_machine::{ClusterMembership, stored_membership};
 
 /// How long a valid directory waits for the witness, and then for its peers. The running member learns anything
 /// that this misses.
@@ -228,7 +229,7 @@ impl JoinProcedure<'_> {
             && facts.answers.iter().any(|peer| may_lack_writes(peer, cluster_id))
         {
             facts.history = blocking(|| stored_history(directory, cluster_id))?;
-            facts.marks.awaits_data = is_resuming && blocking(|| has_received_nothing(directory));
+            facts.marks.awaits_data = is_resuming && blocking(|| awaits_data(directory));
         }
         let successor = facts.successor.as_ref().map(|successor| successor.cluster);
         drop_foreign_peers(&mut facts.answers, &mut facts.boot, successor);
@@ -489,6 +490,15 @@ fn is_unstarted_restore(directory: &DataDir) -> bool {
 fn was_removed_without_data(directory: &DataDir) -> bool {
     directory.identity().is_some_and(|identity| identity.standing == MembershipStatus::Removed)
         && has_received_nothing(directory)
+}
+
+/// A restored directory has an empty log too, but its database has a membership.
+fn awaits_data(directory: &DataDir) -> bool {
+    let has_no_membership =
+        |blob| stored_membership(blob).is_ok_and(|it| it == ClusterMembership::default());
+    has_received_nothing(directory)
+        && Backend::look(&directory.database_directory())
+            .is_ok_and(|found| found.is_none_or(|database| has_no_membership(database.membership)))
 }
 
 fn has_received_nothing(directory: &DataDir) -> bool {
