@@ -42,14 +42,18 @@ pub(crate) struct Proposal {
 pub(crate) struct GroupCommit {
     queue: mpsc::Sender<Proposal>,
     pub(crate) revocations: Arc<PendingRevocations>,
+    pub(crate) backlog: Arc<Backlog>,
 }
+
+/// Since when there have always been proposals that wait for the log, or that it has refused.
+pub(crate) type Backlog = Mutex<Option<Instant>>;
 
 impl GroupCommit {
     /// The queue and the task that serves it.
     pub(crate) fn new() -> (Self, GroupCommitTask) {
         let (sender, queue) = mpsc::channel(QUEUED_MAX);
         (
-            Self { queue: sender, revocations: Arc::default() },
+            Self { queue: sender, revocations: Arc::default(), backlog: Arc::default() },
             GroupCommitTask {
                 queue,
                 in_raft: Arc::default(),
@@ -79,6 +83,7 @@ impl GroupCommitTask {
     pub(crate) async fn run(mut self, shared: Arc<Shared>) {
         let mut group = Vec::new();
         while self.queue.recv_many(&mut group, TAKEN_MAX).await > 0 {
+            shared.group_commit.backlog.lock().get_or_insert_with(Instant::now);
             shared.yield_to_apply().await;
             let has_log_memory = shared.yield_to_log().await;
             self.gather(&mut group, shared.local.machine.is_alone()).await;
@@ -94,6 +99,9 @@ impl GroupCommitTask {
                 break;
             }
             shared.yield_to_followers(count).await;
+            if has_log_memory && self.queue.is_empty() {
+                *shared.group_commit.backlog.lock() = None;
+            }
         }
         self.queue.close();
         shared.local.machine.waiters.give_up();

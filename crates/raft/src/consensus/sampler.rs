@@ -13,6 +13,7 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::consensus::backoff::Backoff;
+use crate::consensus::group_commit::Backlog;
 use crate::consensus::leadership::Leadership;
 use crate::consensus::placements::Placements;
 use crate::consensus::service::PeerReports;
@@ -37,6 +38,7 @@ pub(crate) struct Sampler {
     pub(crate) leadership: watch::Receiver<Leadership>,
     pub(crate) role: watch::Receiver<RaftServerMetrics<TypeConfig>>,
     pub(crate) reports: Arc<PeerReports>,
+    pub(crate) backlog: Arc<Backlog>,
     pub(crate) placements: Arc<Placements>,
     pub(crate) backoff: Arc<Backoff>,
     pub(crate) request_timeout: Duration,
@@ -102,6 +104,7 @@ impl Sampler {
             writes,
             write_bytes: waiters.bytes_in_flight(),
             oldest_write: deadline.map(|deadline| deadline - self.request_timeout),
+            backlog_since: *self.backlog.lock(),
             probe,
             reach,
             peers: other_voters.map(|id| self.reports.peer(id, local)).collect(),

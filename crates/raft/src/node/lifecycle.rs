@@ -284,6 +284,7 @@ fn sampler(shared: &Shared, longest_sync: Arc<LongestSync>) -> Sampler {
         longest_sync,
         leadership: shared.leadership.subscribe(),
         role: shared.role.clone(),
+        backlog: shared.group_commit.backlog.clone(),
         placements: shared.placements.clone(),
         backoff: shared.backoff.clone(),
         reports: shared.service.peers.clone(),

@@ -297,7 +297,9 @@ impl Judge {
             let is_recent = now < report.received + limits.prompt_commit;
             is_recent && report.do_writes_wait && report.applied >= due
         });
-        let is_suspect = sample.is_leader && do_writes_wait;
+        // Such a leader may fail the measurement too, and its load would follow it to any successor.
+        let is_overloaded = sample.backlog_since.is_some_and(|at| now >= at + limits.prompt_commit);
+        let is_suspect = sample.is_leader && do_writes_wait && !is_overloaded;
         self.forwarded_writes_wait.note(now, is_suspect);
         let is_due = is_suspect
             && sample.backoff.links_ms == 0

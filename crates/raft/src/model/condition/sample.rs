@@ -43,6 +43,8 @@ pub(crate) struct Sample {
     pub(crate) write_bytes: usize,
     /// When the oldest of those writes began.
     pub(crate) oldest_write: Option<Instant>,
+    /// Since when the proposals of any members have queued at this leader without a break.
+    pub(crate) backlog_since: Option<Instant>,
     /// Whether the probe that has ended since the previous sample has passed.
     pub(crate) probe: Option<bool>,
     /// The same for this leader's exchange of large messages with a quorum.

@@ -66,6 +66,7 @@ impl World {
             writes: 0,
             write_bytes: 0,
             oldest_write: None,
+            backlog_since: None,
             probe: None,
             reach: None,
             peers: Vec::new(),
@@ -132,6 +133,7 @@ impl World {
             ["backoff", "links"] => sample.backoff.links_ms = 1,
             ["backoff", "ends"] => sample.backoff = BackoffLeft::default(),
             ["join", state @ ("begins" | "ends")] => sample.is_changing_members = state == "begins",
+            ["backlog"] => sample.backlog_since = Some(self.now),
             ["suspended", seconds, "s"] => self.now += Duration::from_secs(number(seconds)),
             _ => panic!("unknown change: {change}"),
         }
