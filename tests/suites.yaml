@@ -28,7 +28,7 @@ discovery:
   paths: [tests/tests/discovery, agent/src/roles/discovery, agent/src/roles/discovery_token.rs]
 docker:
   needs: [image]
-  paths: [tests/tests/docker, deploy/Dockerfile, deploy/compose.yaml, deploy/image, xtask/src/image, docs/guide/docker.md]
+  paths: [tests/tests/docker, deploy/Dockerfile, deploy/compose.yaml, deploy/image, crates/json-types, xtask/src/image, docs/guide/docker.md]
 etcdctl:
   quick: [keys_are_printed_alike]
   paths: [ctl/tests/etcdctl, ctl/src, crates/client]
