@@ -43,7 +43,7 @@
 
 - name: leader_ignores_its_commits
   file: crates/raft/src/model/condition/judge.rs
-  original: blocks_entries || self.blocks_forwarded_writes(now, sample, due)
+  original: blocks_entries || blocks_writes
   replacement: (ORIGINAL) && !MUTANT
 
 - name: quiet_connection_is_trusted
