@@ -3,7 +3,9 @@
 use api::etcdserverpb::range_request::SortOrder;
 use api::etcdserverpb::{PutRequest, RangeRequest, RangeResponse};
 use bytes::Bytes;
+use futures::StreamExt;
 use futures::future::join_all;
+use futures::stream::FuturesUnordered;
 use http::{Method, Request, Response};
 use http_body_util::{BodyExt, Full};
 use hyper::body::Incoming;
@@ -64,8 +66,11 @@ async fn large_writes_on_one_connection_wait_for_memory_and_all_succeed() {
         let body = send(&sender, "Put", request).await.into_body().collect().await;
         body.expect("readable").trailers().is_some_and(|trailers| trailers["grpc-status"] == "0")
     };
-    let outcomes = timeout(DEADLINE, join_all((0..300).map(put))).await.expect("no deadlock");
-    assert!(outcomes.iter().all(|is_ok| *is_ok));
+    // On a busy machine, all of them together take longer than the deadline.
+    let mut puts: FuturesUnordered<_> = (0..300).map(put).collect();
+    while let Some(is_ok) = timeout(DEADLINE, puts.next()).await.expect("no deadlock") {
+        assert!(is_ok);
+    }
     member.running.stop().await;
 }
 

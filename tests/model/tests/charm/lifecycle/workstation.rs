@@ -225,12 +225,16 @@ impl Workstation {
         }
     }
 
-    /// Waits until all units are active members of one cluster. Panics if a hook has ever failed.
+    /// Waits until all units are active members of one cluster. Panics if a hook has ever failed, unless
+    /// [`Self::power_off`] has ended it.
     pub fn becomes_healthy(&self) {
         self.settle("the cluster is healthy", || self.health().is_ok());
         let log = self.try_run("juju debug-log --replay --no-tail --level ERROR").unwrap();
-        let is_failed_hook =
-            |line: &&str| line.starts_with("unit-etcd-") && line.contains("\" (via ");
+        let is_failed_hook = |line: &&str| {
+            line.starts_with("unit-etcd-")
+                && line.contains("\" (via ")
+                && !line.ends_with("the machine lost power")
+        };
         assert_eq!(log.lines().find(is_failed_hook), None);
     }
 
