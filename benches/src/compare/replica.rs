@@ -1,8 +1,11 @@
 //! What a read replica costs the voters: their CPU time and their p99 under puts at a fixed rate.
 
+use std::os::unix::fs::symlink;
+use std::process::Command;
 use std::time::Duration;
 
-use anyhow::{Result, ensure};
+use anyhow::{Context as _, Result, ensure};
+use tempfile::TempDir;
 
 use crate::compare::cluster::Cluster;
 use crate::compare::distance::Forwarder;
@@ -37,11 +40,15 @@ const CONDITIONS: [(Condition, &str); 5] = [
 ];
 
 /// A running replica. Dropping it kills the process.
+///
+/// A real replica has its own machine. So this one keeps its data in memory, and gets only CPU time that the voters and
+/// their clients leave.
 struct Replica<'a> {
     bench: &'a Bench,
     pid: u32,
     endpoint: String,
     _forwarder: Forwarder,
+    _data: TempDir,
 }
 
 /// Measures each condition once in each round, on a new cluster of three.
@@ -114,8 +121,10 @@ impl<'a> Replica<'a> {
     /// Returns once the replica serves a linearizable read.
     fn start(bench: &'a Bench, cluster: &Cluster, round_trip: Duration) -> Result<Self> {
         let (member, _forwarder) = cluster.replica(round_trip)?;
+        let _data = TempDir::new_in("/dev/shm").context("cannot create a directory in /dev/shm")?;
+        symlink(_data.path(), &member.directory)?;
         let pid = member.spawn(&cluster.server, &bench.processes, Duration::ZERO)?;
-        let replica = Self { bench, pid, endpoint: member.endpoint.clone(), _forwarder };
+        let replica = Self { bench, pid, endpoint: member.endpoint.clone(), _forwarder, _data };
         let is_alive = || {
             ensure!(
                 bench.processes.alive(pid),
@@ -126,8 +135,17 @@ impl<'a> Replica<'a> {
         };
         let endpoints = std::slice::from_ref(&replica.endpoint);
         client::wait_healthy(endpoints, &cluster.root, JOIN_MAX, &is_alive)?;
+        schedule_when_idle(pid)?;
         Ok(replica)
     }
+}
+
+fn schedule_when_idle(pid: u32) -> Result<()> {
+    let mut chrt = Command::new("chrt");
+    chrt.args(["--idle", "--all-tasks", "--pid", "0", &pid.to_string()]);
+    let status = chrt.status().context("cannot run chrt; install util-linux")?;
+    ensure!(status.success(), "chrt could not lower the replica's priority");
+    Ok(())
 }
 
 impl Drop for Replica<'_> {
