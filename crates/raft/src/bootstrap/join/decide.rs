@@ -12,6 +12,8 @@
 
 mod empty_directory;
 #[cfg(test)]
+mod loss_tests;
+#[cfg(test)]
 mod meeting_tests;
 mod plain;
 mod repeated_restore;
