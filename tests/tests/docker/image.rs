@@ -56,6 +56,27 @@ pub async fn every_program_name_works_and_health_needs_a_quorum() {
     assert_eq!(host.sh("docker stop -t 60 $ID-a >/dev/null; docker wait $ID-a").await, "0");
 }
 
+pub async fn a_replica_is_healthy_while_its_cluster_has_a_quorum() {
+    let host = Host::new().await;
+    let run = |name: &str, flags: &str| {
+        format!(
+            "docker run -d --name $ID-{name} $IMAGE etcd --name {name} {flags} \
+             --listen-peer-urls http://0.0.0.0:2380 --initial-advertise-peer-urls http://$ID-{name}:2380"
+        )
+    };
+    host.sh(&run("a", "")).await;
+    host.uid("a").await;
+    host.sh(&run("r", "--replica --join-seeds http://$ID-a:2380")).await;
+    let status = host.until("docker exec $ID-r healthcheck").await;
+    assert!(status.contains(r#""is_replica":true"#), "{status}");
+
+    host.sh("docker kill $ID-a").await;
+    let refusal = host.until("! docker exec $ID-r healthcheck").await;
+    assert!(refusal.contains(r#""is_replica":true,"is_ready":false"#), "{refusal}");
+    host.sh("docker start $ID-a").await;
+    host.until("docker exec $ID-r healthcheck && docker exec $ID-r etcdctl put key value").await;
+}
+
 /// The build stage needs a registry, so a single file replaces its output.
 pub async fn dockerfile_and_image_archive_have_the_same_settings() {
     let host = Host::new().await;

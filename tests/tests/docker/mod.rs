@@ -19,6 +19,7 @@ pub fn add(suite: &mut Suite) {
         kubeadm::kubeadms_static_pod_runs_unchanged,
         image::a_member_runs_as_the_owner_of_its_data,
         image::every_program_name_works_and_health_needs_a_quorum,
+        image::a_replica_is_healthy_while_its_cluster_has_a_quorum,
         image::dockerfile_and_image_archive_have_the_same_settings,
         clusters::three_members_rejoin_with_the_same_command
     );
