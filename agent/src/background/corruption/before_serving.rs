@@ -72,13 +72,19 @@ async fn compare(
             tracing::error!(members = ?wrong, "data inconsistency: these members differ from the majority, which includes this member");
             Ok(())
         }
-        HashComparison::Differ(_) | HashComparison::NoMajority => Err(HashMismatch {
-            own: node.member_id(),
-            others: others.join(", "),
-            counter: if keyspace == Keyspace::V2 { "v2 index" } else { "revision" },
-            revision: own.hash_revision,
+        HashComparison::Undecided(learners) if !learners.contains(&node.member_id()) => {
+            tracing::error!(members = ?learners, "data inconsistency: these learners differ from this member and from the voters that respond");
+            Ok(())
         }
-        .into()),
+        HashComparison::Differ(_) | HashComparison::Undecided(_) | HashComparison::NoMajority => {
+            Err(HashMismatch {
+                own: node.member_id(),
+                others: others.join(", "),
+                counter: if keyspace == Keyspace::V2 { "v2 index" } else { "revision" },
+                revision: own.hash_revision,
+            }
+            .into())
+        }
         HashComparison::Same => {
             let compared = hashes.len() - 1;
             tracing::info!(compared, ?keyspace, "initial corruption check passed");
@@ -117,7 +123,7 @@ async fn gather(
                 }
             }
         }
-        let is_settled = compare_hashes(&voters(&members), &hashes) != HashComparison::NoMajority
+        let is_settled = compare_hashes(&voters(&members), &hashes).is_settled()
             || members.iter().all(|member| hashes.contains_key(&member.id));
         if is_settled || begin.elapsed() >= limit {
             return hashes;

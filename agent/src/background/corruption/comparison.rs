@@ -49,7 +49,7 @@ impl HashCheck {
         loop {
             let is_complete = self.ask_once(member).await;
             let agreement = compare_hashes(&voters(&member.node.members()), &self.hashes);
-            let is_settled = is_complete || agreement != HashComparison::NoMajority;
+            let is_settled = is_complete || agreement.is_settled();
             if is_settled || begin.elapsed() >= RETRY_PERIOD {
                 return is_complete;
             }
@@ -88,6 +88,16 @@ impl HashCheck {
         let suspects = match compare_hashes(&voters(&member.node.members()), &self.hashes) {
             HashComparison::Same => return Ok(()),
             HashComparison::Differ(members) => members,
+            HashComparison::Undecided(members) => {
+                tracing::error!(
+                    ?members,
+                    keyspace = ?self.keyspace,
+                    revision,
+                    "data inconsistency: these learners differ, and too few voters have responded to tell who is \
+                     right; check that all voters run"
+                );
+                return Ok(());
+            }
             HashComparison::NoMajority => vec![MemberId(WHOLE_CLUSTER)],
         };
         for suspect in suspects {

@@ -13,8 +13,17 @@ pub enum HashComparison {
     Same,
     /// A majority of all voters has the same hash, and these members differ from it.
     Differ(Vec<MemberId>),
-    /// There are differences and no majority of all voters.
+    /// These learners differ from the voters, which agree but are too few to tell who is right.
+    Undecided(Vec<MemberId>),
+    /// Voters differ from each other, and no hash has a majority of all voters.
     NoMajority,
+}
+
+impl HashComparison {
+    /// Whether the hashes of further members could not change the result for those compared.
+    pub fn is_settled(&self) -> bool {
+        matches!(self, Self::Same | Self::Differ(_))
+    }
 }
 
 /// The IDs of the voting members.
@@ -33,12 +42,17 @@ pub fn compare_hashes(voters: &[MemberId], hashes: &BTreeMap<MemberId, HashKv>) 
     if holders.len() <= 1 {
         return HashComparison::Same;
     }
-    let Some((&right, _)) = holders.iter().find(|(_, count)| **count >= quorum_size(voters.len()))
-    else {
-        return HashComparison::NoMajority;
+    holders.retain(|_, count| *count > 0);
+    let others = |hash: u32| {
+        hashes.iter().filter(|(_, digest)| digest.hash != hash).map(|(id, _)| *id).collect()
     };
-    let differs = hashes.iter().filter(|(_, digest)| digest.hash != right).map(|(id, _)| *id);
-    HashComparison::Differ(differs.collect())
+    match holders.iter().max_by_key(|(_, count)| **count) {
+        Some((&hash, &count)) if count >= quorum_size(voters.len()) => {
+            HashComparison::Differ(others(hash))
+        }
+        Some((&hash, _)) if holders.len() == 1 => HashComparison::Undecided(others(hash)),
+        _ => HashComparison::NoMajority,
+    }
 }
 
 /// Whether two hashes cover the same range of revisions.
@@ -85,6 +99,14 @@ mod tests {
         let voters = [1, 2, 3].map(MemberId);
         assert_eq!(compare_hashes(&voters, &hashes(&[7, 7, 7, 8])), differ(&[4]));
         assert_eq!(compare_hashes(&voters, &hashes(&[7, 8, 9, 8])), HashComparison::NoMajority);
+    }
+
+    #[test]
+    fn learner_that_differs_from_too_few_voters_accuses_none_of_them() {
+        let voters = [1, 8, 9].map(MemberId);
+        let result = compare_hashes(&voters, &hashes(&[7, 8, 7]));
+        assert_eq!(result, HashComparison::Undecided(vec![MemberId(2)]));
+        assert!(!result.is_settled());
     }
 
     #[test]
