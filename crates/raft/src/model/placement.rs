@@ -85,11 +85,13 @@ pub(crate) struct BackoffLeft {
     pub(crate) automatic_ms: u64,
     /// Against priorities, after an operator has chosen the leader.
     pub(crate) operator_ms: u64,
+    /// The member that the operator has chosen.
+    pub(crate) chosen: u64,
     /// Against another transfer because of the leader's links.
     pub(crate) links_ms: u64,
 }
 
-wire_struct!(BackoffLeft { automatic_ms, operator_ms, links_ms });
+wire_struct!(BackoffLeft { automatic_ms, operator_ms, chosen, links_ms });
 
 #[cfg(test)]
 mod tests {

@@ -359,12 +359,18 @@ impl Node {
         if !self.shared.membership().voter_ids().any(|id| id == target.0) {
             return Err(Error::BadLeaderTransferee);
         }
-        self.shared.backoff.operator.begin();
+        self.shared.backoff.choose(target.0);
         if target.0 == self.shared.local.member {
             return Ok(());
         }
         let limit = 2 * self.shared.election_timeout;
         self.shared.transfer(target, limit).await
+    }
+
+    /// Whether this member is a replica or a tiebreaker. A change of users or roles does not wait for those, so it may
+    /// arrive here long after its response.
+    pub fn may_trail(&self) -> bool {
+        self.voting_status() == VotingStatus::Replica || self.shared.placements.own.is_tiebreaker()
     }
 
     /// Whether this member's restrictions allow `action` now.

@@ -378,7 +378,7 @@ mod tests {
         assert_eq!(plain.placement, Placement::default());
         let placed = EchoResponse {
             placement: Placement { leader_priority: 0, ..Placement::default() },
-            backoff: BackoffLeft { automatic_ms: 1, operator_ms: 2, links_ms: 3 },
+            backoff: BackoffLeft { automatic_ms: 1, operator_ms: 2, chosen: 4, links_ms: 3 },
             do_writes_wait: true,
             ..plain
         };

@@ -13,12 +13,14 @@ use crate::setup::{Setup, Sites};
 
 pub const ALL: &[Scenario] = &[
     ("black_hole_cuts_off_the_leaders_small_site", black_hole_cuts_off_the_leaders_small_site),
+    ("full_leader_hands_over_across_a_black_hole", full_leader_hands_over_across_a_black_hole),
     ("preferred_member_behind_a_black_hole_does_not_lead", preferred_member_behind_a_black_hole),
     ("preferred_member_flaps", preferred_member_flaps),
     ("preferred_leader_falls_sick", preferred_leader_falls_sick),
     ("operator_overrides_the_preferred_leader", operator_overrides_the_preferred_leader),
     ("leaders_room_is_cut_off_beside_a_tiebreaker", leaders_room_is_cut_off_beside_a_tiebreaker),
     ("tiebreaker_has_the_newest_log", tiebreaker_has_the_newest_log),
+    ("tiebreaker_stays_only_if_it_was_chosen", tiebreaker_stays_only_if_it_was_chosen),
     ("tiebreaker_with_a_hung_disk_slows_no_write", tiebreaker_with_a_hung_disk_slows_no_write),
 ];
 
@@ -66,6 +68,22 @@ fn black_hole_cuts_off_the_leaders_small_site() -> Script {
         let outcome = script.call::<()>(large[0], "KV/Put", put(SMALL_PACKET_BYTES_MAX));
         outcome.expect("a large write commits");
     }
+    script.expect_same_members(60, &before)
+}
+
+/// The leader's neighbour has the higher priority, and looks well while no large entry is written.
+fn full_leader_hands_over_across_a_black_hole() -> Script {
+    let mut script = running("aabbb", &[2, 2]);
+    script.expect(30, "the small site leads", |it| it.cluster.leader().is_some_and(|id| id < 2));
+    let (before, leader) = (script.member_ids(), script.leader());
+    script.clients.set_read_only(true);
+    script.wait(2);
+    script.begin(Fault::BlackHoleBetween(vec![0, 1], vec![2, 3, 4]));
+    script.begin(Fault::FullDisk(vec![leader], Disks::Database));
+    drop(script.clients.call::<()>(leader, "KV/Put", put(1)));
+    script.expect_new_leader(15, leader);
+    assert!(script.leader() >= 2, "the small site leads");
+    script.clients.set_read_only(false);
     script.expect_same_members(60, &before)
 }
 
@@ -158,6 +176,24 @@ fn tiebreaker_has_the_newest_log() -> Script {
     script.begin(Fault::PowerCut(vec![0]));
     expect_leader(&mut script, 4, 2);
     expect_leader(&mut script, 5, 1);
+    script.expect_writes();
+    script.expect_same_members(40, &before)
+}
+
+fn tiebreaker_stays_only_if_it_was_chosen() -> Script {
+    let mut script = running("abt", &[2, 1, 0]);
+    expect_leader(&mut script, 30, 0);
+    let before = script.member_ids();
+    script.suffer(Fault::MoveLeader(2), 2);
+    expect_no_leadership(&mut script, 15, 0);
+    assert_eq!(script.leader(), 2);
+
+    script.suffer(Fault::MoveLeader(1), 2);
+    script.begin(Fault::Partition(vec![1], vec![0]));
+    script.call::<()>(1, "KV/Put", put(1)).expect("the tiebreaker completes the quorum");
+    script.begin(Fault::PowerCut(vec![1]));
+    expect_leader(&mut script, 4, 2);
+    expect_leader(&mut script, 5, 0);
     script.expect_writes();
     script.expect_same_members(40, &before)
 }

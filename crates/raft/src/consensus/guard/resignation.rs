@@ -85,7 +85,8 @@ async fn resign(shared: &Shared, campaign: Verdict, is_retry: bool) -> bool {
         Verdict::LastResort if is_corrupt(shared) => (impairment(shared), Vec::new()),
         // Leadership stays here if no other member is better off.
         Verdict::Allowed | Verdict::LastResort => {
-            (impairment(shared), shared.members_unfit_to_lead().await)
+            let unfit = shared.members_unfit_to_lead().await;
+            (impairment(shared), shared.with_unproven_members(unfit).await)
         }
         Verdict::Denied => ("this member takes no part in raft", Vec::new()),
     };
@@ -135,6 +136,16 @@ impl Shared {
     /// The response to [`CAN_LEAD`].
     pub(crate) fn can_lead(&self) -> bool {
         self.local.may(Action::KeepLeadership) && self.local.may(Action::ServeKeys)
+    }
+
+    /// Adds the members that do not reach a quorum with large messages, unless that leaves no successor.
+    async fn with_unproven_members(&self, unfit: Vec<MemberId>) -> Vec<MemberId> {
+        let proven = self.proven_successors(&unfit, 0).await;
+        if proven.is_empty() {
+            return unfit;
+        }
+        let all = self.members().into_iter().map(|member| member.id);
+        all.filter(|id| proven.iter().all(|voter| voter.id != *id)).collect()
     }
 
     /// The other voters that do not respond, or that would transfer leadership again at once.

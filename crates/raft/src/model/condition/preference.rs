@@ -13,6 +13,8 @@ use super::verdict::{Handover, HandoverCause};
 #[derive(Debug, Default)]
 pub(super) struct Preference {
     leads: Streak,
+    /// The last leader other than this member.
+    predecessor: Option<u64>,
     /// Since when each other voter has served and kept up.
     is_well: BTreeMap<u64, Streak>,
     ordered_at: Option<Instant>,
@@ -22,6 +24,7 @@ impl Preference {
     /// Records a sample. A voter keeps up if it has applied the entries up to `due`.
     pub(super) fn note(&mut self, now: Instant, sample: &Sample, due: u64) {
         self.leads.note(now, sample.leader == Some(sample.own));
+        self.predecessor = sample.leader.filter(|id| *id != sample.own).or(self.predecessor);
         self.is_well.retain(|id, _| sample.peer(*id).is_some());
         for peer in &sample.peers {
             let is_well = peer.keeps_up(due) && peer.reports(|it| it.serves && it.has_write_quorum);
@@ -36,10 +39,14 @@ impl Preference {
         sample: &Sample,
         limits: &Thresholds,
     ) -> Option<Handover> {
-        let is_tiebreaker = sample.priority == 0;
+        let (is_tiebreaker, backoff) = (sample.priority == 0, sample.backoff);
         // A new leader would send a joining member's snapshot again.
-        let can_wait = sample.backoff.automatic_ms > 0 || sample.is_changing_members;
-        let stays = sample.backoff.operator_ms > 0 || (can_wait && !is_tiebreaker);
+        let can_wait = backoff.automatic_ms > 0 || sample.is_changing_members;
+        let stays = if is_tiebreaker {
+            backoff.operator_ms > 0 && backoff.chosen == sample.own
+        } else {
+            backoff.operator_ms > 0 || can_wait
+        };
         let has_just_tried = self.ordered_at.is_some_and(|at| now - at < limits.handover_pause);
         let wait = if is_tiebreaker { limits.tiebreaker_leads } else { limits.preferred_after };
         if stays || has_just_tried || !self.leads.has_lasted(now, wait) {
@@ -48,6 +55,9 @@ impl Preference {
         let is_preferred = |peer: &Peer| {
             peer.report.is_some_and(|report| report.priority > sample.priority)
                 && self.is_well[&peer.id].has_lasted(now, wait)
+                // A member that keeps failing must not get its leadership back from a tiebreaker each time.
+                && (self.predecessor != Some(peer.id)
+                    || self.leads.has_lasted(now, limits.preferred_after))
         };
         let unfit = sample.peers_that(|peer| !is_preferred(peer));
         if unfit.len() == sample.peers.len() {

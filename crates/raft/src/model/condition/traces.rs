@@ -129,7 +129,9 @@ impl World {
                 self.priorities.insert(number(id), number(priority) as u8);
             }
             ["backoff", "automatic"] => sample.backoff.automatic_ms = 1,
-            ["backoff", "operator"] => sample.backoff.operator_ms = 1,
+            ["backoff", "operator", chosen] => {
+                (sample.backoff.operator_ms, sample.backoff.chosen) = (1, number(chosen));
+            }
             ["backoff", "links"] => sample.backoff.links_ms = 1,
             ["backoff", "ends"] => sample.backoff = BackoffLeft::default(),
             ["join", state @ ("begins" | "ends")] => sample.is_changing_members = state == "begins",
