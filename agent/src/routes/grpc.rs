@@ -27,7 +27,7 @@ use crate::routes::leader_loss::LeaderLoss;
 use crate::routes::{older_clients, shedding, unary_call, v2};
 use crate::services::reply::Reply;
 use crate::services::v2::auth::BasicLogin;
-use crate::services::v2::{may_change_members, needs_v2_root};
+use crate::services::v2::{controls_members, may_change_members, needs_v2_root};
 use crate::services::{
     auth, cluster, diagnostics, election, health, kv, lease, limits, lock, maintenance, watch,
 };
@@ -170,6 +170,9 @@ async fn admit(
     raw: &Bytes,
 ) -> Result<Access, Failure> {
     context.received(raw);
+    if controls_members(method) {
+        member.learn_access_rules().await?;
+    }
     let access = member.admit(&V3Call { method, caller, message: raw }, context).await?;
     if needs_v2_root(member, method) {
         Box::pin(admit_v2_root(member, caller, context)).await?;

@@ -50,6 +50,7 @@ pub fn add(suite: &mut Suite) {
         quota::alarm_clears_once_deleted_keys_are_compacted,
         quota::delete_and_compact_succeed_over_quota,
         replica::replica_serves_grpc_json_and_v2,
+        replica::lagging_replica_takes_no_anonymous_change_once_authentication_is_on,
         replica::full_replica_costs_the_voters_no_history_and_no_write
     );
     cases!(

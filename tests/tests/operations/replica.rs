@@ -5,6 +5,7 @@ use quorate_tests::{Cluster, ClusterConfig, Server, WebRequest, fetch, pb, v2};
 use tonic::Code;
 
 use super::snapshot::put;
+use crate::proxies::identity::enable_auth;
 
 fn get(key: &'static str, revision: i64) -> pb::RangeRequest {
     pb::RangeRequest { key: key.into(), revision, ..Default::default() }
@@ -46,6 +47,37 @@ pub async fn replica_serves_grpc_json_and_v2(ours: Server) {
     assert_eq!(keys, v2::keys(voter, "/", &["value"]).await);
     v2::protect(replica).await;
     assert!(v2::is_protected(replica).await && v2::is_protected(voter).await);
+}
+
+pub async fn lagging_replica_takes_no_anonymous_change_once_authentication_is_on(ours: Server) {
+    for is_v2 in [false, true] {
+        let mut cluster = Cluster::start(&ours, ClusterConfig::of(1)).await;
+        let index = cluster.add_replica(&[]).await;
+        let (voter, replica) = (&cluster.members[0], &cluster.members[index]);
+        let (writer, anonymous) = (voter.client(), replica.client());
+        let first = put(&anonymous, "a", "1", 0).await;
+
+        replica.pause();
+        for _ in 0..20 {
+            put(&writer, "a", vec![b'v'; 1_000_000], 0).await;
+        }
+        if is_v2 {
+            v2::protect(voter).await;
+        } else {
+            enable_auth(&voter.client_address()).await;
+        }
+        replica.resume();
+
+        let add =
+            pb::MemberAddRequest { peer_urls: vec!["http://127.0.0.1:1".into()], is_learner: true };
+        let compact = pb::CompactionRequest { revision: first, physical: false };
+        let (added, compacted) =
+            tokio::join!(anonymous.member_add(add), anonymous.compact(compact));
+        let refusal = if is_v2 { Code::PermissionDenied } else { Code::InvalidArgument };
+        assert_eq!(added.unwrap_err().code(), refusal);
+        // v2 authentication does not protect v3 keys.
+        assert_eq!(compacted.err().map(|it| it.code()), (!is_v2).then_some(refusal));
+    }
 }
 
 pub async fn full_replica_costs_the_voters_no_history_and_no_write(ours: Server) {

@@ -4,7 +4,7 @@ mod calls;
 mod flags;
 mod gateway;
 mod http;
-mod identity;
+pub mod identity;
 mod limits;
 mod namespace;
 mod proxy;

@@ -88,6 +88,15 @@ impl Core {
         })
     }
 
+    /// As [`Self::read_index`] on a replica or a tiebreaker, which may not know yet that authentication is on. Call it
+    /// before a permission check that applying the request does not repeat.
+    ///
+    /// # Errors
+    /// Those of [`Self::read_index`].
+    pub async fn learn_access_rules(&self) -> Result<(), Error> {
+        if self.node.may_trail() { Box::pin(self.read_index()).await } else { Ok(()) }
+    }
+
     /// Whether this member knows a leader.
     pub fn has_leader(&self) -> bool {
         self.leadership.borrow().leader.is_some()

@@ -81,6 +81,13 @@ pub async fn serve(
         drain_body::arrive(&mut request).await;
         return reply::error(StatusCode::METHOD_NOT_ALLOWED, "Method Not Allowed");
     }
+    if method != Method::GET
+        && let Err(error) = member.learn_access_rules().await
+    {
+        drain_body::arrive(&mut request).await;
+        let (status, text) = refusal(member, name, &error);
+        return answer::with_json(member, status, answer::message(&text));
+    }
     if method != Method::GET && !may_change(member, connection, context, request.headers()).await {
         drain_body::arrive(&mut request).await;
         return super::auth::unauthorized();

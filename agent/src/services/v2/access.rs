@@ -249,18 +249,22 @@ pub async fn may_change_members(
     }
 }
 
-/// Whether a v3 call needs the v2 root role, because only v2 authentication is on and the call changes the members. So does
-/// enabling v3 authentication, after which a v3 root of the caller's choice could change them.
-pub fn needs_v2_root(member: &Member, method: Method) -> bool {
-    let is_guarded = matches!(
+/// Whether a v3 call changes the members. So does enabling v3 authentication, after which a v3 root of the caller's choice
+/// could change them.
+pub fn controls_members(method: Method) -> bool {
+    matches!(
         method,
         Method::MemberAdd
             | Method::MemberRemove
             | Method::MemberUpdate
             | Method::MemberPromote
             | Method::AuthEnable
-    );
-    is_guarded && !member.store.auth_is_enabled() && auth::is_enabled(member)
+    )
+}
+
+/// Whether a v3 call needs the v2 root role, because only v2 authentication is on and the call controls the members.
+pub fn needs_v2_root(member: &Member, method: Method) -> bool {
+    controls_members(method) && !member.store.auth_is_enabled() && auth::is_enabled(member)
 }
 
 async fn v3_root(

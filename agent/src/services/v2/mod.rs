@@ -11,8 +11,8 @@ mod watch;
 mod write;
 
 pub use access::{
-    Permission, Principal, ReadScope, RequestedKeys, before_hidden_name, may_change_members,
-    needs_v2_root,
+    Permission, Principal, ReadScope, RequestedKeys, before_hidden_name, controls_members,
+    may_change_members, needs_v2_root,
 };
 pub use first_index::reported_index;
 pub use read::{Read, get};

@@ -182,10 +182,11 @@ impl Access {
         source: &impl AuthSource,
         question: impl Fn(&Store, Option<&AuthInfo>) -> Result<(), Error>,
     ) -> Result<(), Error> {
-        if !source.core().store.auth_is_enabled() {
+        let core = source.core();
+        if !core.store.auth_is_enabled() && !core.node.may_trail() {
             return Ok(());
         }
-        Box::pin(source.core().node.read_index()).await?;
+        Box::pin(core.node.read_index()).await?;
         self.ask(source, question)
     }
 
