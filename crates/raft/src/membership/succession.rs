@@ -14,7 +14,6 @@ use crate::consensus::{RecordedIdentity, Shared};
 use crate::model::codec::Wire;
 use crate::model::conflict::{CONFLICT_WAIT, Conflict, ConflictSide};
 use crate::model::operation::Record;
-use crate::model::participation::Restriction;
 use crate::model::url::PeerAddress;
 use crate::model::waits::Advice;
 use crate::peer::{Rival, other_cluster_at};
@@ -150,12 +149,10 @@ fn open_conflicts(shared: &Shared, own: &History) -> Vec<(Rival, Meeting)> {
     conflicts
 }
 
-/// Stops serving while an operator's choice of the older cluster holds. The chosen member learns of the decision from
-/// this cluster, which must therefore keep running.
+/// Notes how long an operator's choice of the older cluster has held. The chosen member learns of the decision from this
+/// cluster, which must therefore keep running.
 fn follow_concession(shared: &Shared, conceding: &mut Conceding) {
-    let concession = shared.local.history().concession;
-    shared.local.restrict(Restriction::Conceded, concession.is_some());
-    let Some(concession) = concession else {
+    let Some(concession) = shared.local.history().concession else {
         conceding.since = None;
         return;
     };

@@ -234,6 +234,10 @@ impl Participation {
         is_change
     }
 
+    pub(crate) fn has(&self, restriction: Restriction) -> bool {
+        self.restrictions.load(Ordering::Acquire) & restriction.bit() != 0
+    }
+
     pub(crate) fn restrictions(&self) -> Vec<Restriction> {
         listed(self.restrictions.load(Ordering::Acquire)).collect()
     }

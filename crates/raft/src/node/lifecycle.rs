@@ -89,7 +89,6 @@ impl Node {
         local.was_admitted =
             opened.data_dir.has_asked_to_join()? && !opened.data_dir.pins().is_empty();
         let local = Arc::new(local);
-        local.restrict(Restriction::Conceded, local.history().concession.is_some());
         // Before raft can open a connection.
         local.restrict(Restriction::Held, true);
         local.restrict(Restriction::NotCaughtUp, true);

@@ -18,6 +18,7 @@ use super::state::MachineState;
 use crate::log::to_position;
 use crate::model::codec::Wire;
 use crate::model::operation::Record;
+use crate::model::participation::Restriction;
 use crate::model::types::{LogId, Membership, StoredMembership, TypeConfig};
 
 /// Maximum commands applied per acquisition of the store's lock, so that readers can run in between.
@@ -135,6 +136,7 @@ impl MachineState {
             return Ok(());
         };
         let is_special = special.is_some();
+        let is_conceded = self.participation.has(Restriction::Conceded);
         let (commands, begin) = (pending.commands.len(), Instant::now());
         let mut recorded = None;
         let mut outcomes: Vec<Outcome> = Vec::with_capacity(pending.commands.len());
@@ -188,11 +190,10 @@ impl MachineState {
             // The store keeps the rows of this slice in memory until they are with the database.
             let position = to_position(last);
             self.hand_over(Batch { position, membership, changes: changes.clone() });
-            if changes
-                .iter()
-                .any(|it| matches!(it, Change::AlarmRaised(_) | Change::AlarmCleared(_)))
-            {
-                self.restrict_by_alarms();
+            let is_alarm =
+                |it: &Change| matches!(it, Change::AlarmRaised(_) | Change::AlarmCleared(_));
+            if recorded.is_some() || changes.iter().any(is_alarm) {
+                self.derive_restrictions();
             }
             if !changes.is_empty() {
                 self.hooks.applied(&changes, self.store.current_revision());
@@ -213,6 +214,9 @@ impl MachineState {
             self.hooks.command_took(command.op(), outcome, *end - *begin);
         }
         for (command, outcome) in pending.commands.drain(..).zip(outcomes) {
+            // The write was admitted before this member had applied the choice. It lasts only if that is undone.
+            let is_in_doubt = is_conceded && is_client_write(&command);
+            let outcome = if is_in_doubt { Err(Error::Timeout) } else { outcome };
             self.waiters.complete(command.id(), outcome);
         }
         if let Some((command, outcome)) = recorded {

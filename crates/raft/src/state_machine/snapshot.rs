@@ -137,7 +137,7 @@ impl MachineState {
             None => blocking(|| self.reload()),
         }
         drop(replacement);
-        self.restrict_by_alarms();
+        self.derive_restrictions();
         self.hooks.replaced();
         if let Some(last) = meta.last_log_id {
             self.advance(last);

@@ -78,13 +78,15 @@ impl MachineState {
             progress: Notify::new(),
             snapshot_trigger,
         };
-        machine.restrict_by_alarms();
+        machine.derive_restrictions();
         machine
     }
 
-    /// Derives the restrictions from the CORRUPT alarms. Called before a change of the alarms becomes visible as
-    /// applied, so that no read passes its read index and misses the alarm.
-    pub(super) fn restrict_by_alarms(&self) {
+    /// Derives the restrictions from the CORRUPT alarms and from an operator's choice of an older cluster. Called before
+    /// a change of either becomes visible as applied, so that no read passes its read index and misses it.
+    pub(super) fn derive_restrictions(&self) {
+        // The cluster's ID does not matter to the concession.
+        self.participation.set(Restriction::Conceded, self.history(0).concession.is_some());
         let fenced = self.fenced();
         self.participation.set(Restriction::Corrupt, fenced.contains(&self.waiters.member));
         self.participation

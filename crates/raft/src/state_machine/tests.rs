@@ -10,13 +10,17 @@ use std::time::{Duration, Instant};
 
 use api::etcdserverpb::{CompactionRequest, DeleteRangeRequest, PutRequest};
 use futures::stream;
+use lineage::{Amendment, Concession, HexId};
 use openraft::EntryPayload;
 use openraft::storage::{RaftLogReader, RaftLogStorage, StorageHelper};
 use storage::{Backend, BackendOptions, Batch, Log, LogOptions, LogPosition, LogRecord};
 use store::{Command, CommandId, MemberAttributes, MemberId, Op};
 
+use super::waiters::WaiterSignal;
 use super::{Machine, MachineState};
 use crate::model::codec::{ENTRY_BLANK, Wire, log_id};
+use crate::model::operation::Record;
+use crate::model::participation::Action;
 use crate::model::types::{Entry, Membership, Peer, Vote};
 use crate::node::suite::{NoHooks, parts};
 
@@ -69,6 +73,40 @@ impl Compactor {
         self.stop.store(true, Ordering::Relaxed);
         self.thread.join().expect("no panic");
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn write_that_follows_the_choice_of_an_older_cluster_is_not_acknowledged() {
+    let directory = tempfile::tempdir().expect("a temporary directory");
+    let machine = machine(directory.path());
+    let amend = |index, amendment: Amendment| {
+        let body = [Record { expected: None, next: None }.to_bytes(), amendment.to_bytes()];
+        entry(index, Op::MembershipRecord(body.concat().into()))
+    };
+    let write = |index| {
+        let (id, deadline) = (machine.waiters.next_id(), Instant::now() + Duration::from_hours(1));
+        let waiting = machine.waiters.register(id, 1, deadline.into(), None).expect("room");
+        let put = Op::Put(PutRequest { key: "k".into(), ..PutRequest::default() });
+        let payload = EntryPayload::Normal(Command::new(id, put));
+        (Entry { log_id: log_id(1, index), payload }, waiting)
+    };
+    let [(first, mut before), (second, mut after), (third, mut after_undo)] = [1, 3, 5].map(write);
+    let cluster_id = HexId(7);
+    let concession = Concession {
+        cluster_id,
+        peer_urls: Vec::new(),
+        recovering_member: Some(HexId(1)),
+        revision: 2,
+    };
+
+    apply(&machine, [first, amend(2, Amendment::Concede(concession)), second]).await;
+    assert!(matches!(before.receiver.try_recv(), Ok(WaiterSignal::Applied(Ok(_)))));
+    let outcome = after.receiver.try_recv();
+    assert!(matches!(outcome, Ok(WaiterSignal::Applied(Err(api::Error::Timeout)))), "{outcome:?}");
+    assert!(!machine.participation.may(Action::ServeKeys));
+
+    apply(&machine, [amend(4, Amendment::Discard { cluster_id, writes: 0 }), third]).await;
+    assert!(matches!(after_undo.receiver.try_recv(), Ok(WaiterSignal::Applied(Ok(_)))));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
