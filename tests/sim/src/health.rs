@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use agent::member::lifecycle::State;
 use raft::VotingStatus;
+use store::MemberId;
 
 use crate::cluster::Cluster;
 use crate::machine::clock;
@@ -85,7 +86,14 @@ pub fn sheds(server: &Server) -> bool {
 
 /// When the members have begun to shed their clients.
 #[derive(Default)]
-pub struct SheddingStarts(BTreeMap<MachineId, SheddingStart>);
+pub struct SheddingStarts {
+    starts: BTreeMap<MachineId, SheddingStart>,
+    /// For each server, the leader whose report of prompt commits it last had, and when.
+    prompt_leaders: BTreeMap<MachineId, (MemberId, Duration)>,
+}
+
+/// A member acts on its last sample, so a leader's report may have changed since.
+const SAMPLE_AGE_MAX: Duration = Duration::from_millis(500);
 
 struct SheddingStart {
     at: Duration,
@@ -95,33 +103,41 @@ struct SheddingStart {
 
 impl SheddingStarts {
     pub fn observe(&mut self, cluster: &Cluster) {
-        for server in cluster.servers.iter().filter(|server| sheds(server)) {
-            self.0.entry(server.hardware.id).or_insert_with(|| SheddingStart {
-                at: clock::now(),
-                prompt_leader: prompt_leader_of_lagging(cluster, server),
-            });
+        for server in &cluster.servers {
+            let (id, at) = (server.hardware.id, clock::now());
+            self.prompt_leaders.extend(prompt_leader(server).map(|leader| (id, (leader, at))));
+            if !sheds(server) || self.starts.contains_key(&id) {
+                continue;
+            }
+            let is_lagging = server.with_member(|it| it.node.condition().is_lagging) == Some(true);
+            let recent =
+                self.prompt_leaders.get(&id).filter(|(_, seen)| at - *seen <= SAMPLE_AGE_MAX);
+            let leader = recent.filter(|_| is_lagging).and_then(|(it, _)| server_of(cluster, *it));
+            self.starts.insert(id, SheddingStart { at, prompt_leader: leader });
         }
     }
 
     /// When `server` was first seen to shed.
     pub fn first(&self, server: MachineId) -> Option<Duration> {
-        self.0.get(&server).map(|start| start.at)
+        self.starts.get(&server).map(|start| start.at)
     }
 
     /// Whether `server` first shed because it was lagging while `leader` reported prompt commits.
     pub fn lagged_behind(&self, server: MachineId, leader: MachineId) -> bool {
-        self.0.get(&server).is_some_and(|start| start.prompt_leader == Some(leader))
+        self.starts.get(&server).is_some_and(|start| start.prompt_leader == Some(leader))
     }
 }
 
-fn prompt_leader_of_lagging(cluster: &Cluster, follower: &Server) -> Option<MachineId> {
-    let leader = follower.with_member(|it| {
-        let leader = it.node.status().leader?;
-        let is_prompt = it.node.peer_condition(leader)?.commits_promptly;
-        (is_prompt && it.node.condition().is_lagging).then_some(leader)
-    })??;
-    let is_leader = |server: &&Server| server.with_member(|it| it.node.member_id()) == Some(leader);
-    cluster.servers.iter().find(is_leader).map(|server| server.hardware.id)
+fn prompt_leader(follower: &Server) -> Option<MemberId> {
+    follower.with_member(|it| {
+        let leader = it.node.leadership().borrow().leader?;
+        it.node.peer_condition(leader)?.commits_promptly.then_some(leader)
+    })?
+}
+
+fn server_of(cluster: &Cluster, member: MemberId) -> Option<MachineId> {
+    let runs_it = |server: &&Server| server.with_member(|it| it.node.member_id()) == Some(member);
+    cluster.servers.iter().find(runs_it).map(|server| server.hardware.id)
 }
 
 pub fn has_serving_leader(cluster: &Cluster) -> bool {

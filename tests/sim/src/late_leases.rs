@@ -4,13 +4,15 @@
 //! Only time in which a leader serves with a quorum counts. The count starts again wherever docs/reference/leases.md allows a lease its
 //! whole TTL again.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use agent::member::Member;
 use store::LeaseId;
 
 use crate::cluster::Cluster;
+use crate::health::serving_leader;
+use crate::machine::clock;
 use crate::trace;
 
 /// The name under which the summary counts the leases that were followed through an election.
@@ -35,9 +37,11 @@ pub struct LateLeases {
     /// The renewals of each lease that have had no response. One may still arrive at any time, from a retransmitted
     /// segment or a paused member, so these leases have no known deadline.
     unanswered: BTreeMap<LeaseId, usize>,
-    /// For how long the renewals of each lease have been unanswered in a row. The entry stays from [`SLOW_RENEWAL`] on:
-    /// the first copy of that renewal may be retransmitted to the leader long after the second was answered.
-    waited: BTreeMap<LeaseId, Duration>,
+    /// Since when each lease has waited for the response to a renewal.
+    waits_since: BTreeMap<LeaseId, Duration>,
+    /// The leases with a renewal that took [`SLOW_RENEWAL`]. Its first copy may be retransmitted to the leader long after
+    /// the second was answered.
+    slow: BTreeSet<LeaseId>,
     /// What the leader had left of each lease at the last check, in milliseconds.
     remaining_ms: BTreeMap<LeaseId, u64>,
     /// The cluster ID and term when a leader last served.
@@ -54,11 +58,15 @@ impl LateLeases {
 
     pub fn renewal_sent(&mut self, lease: LeaseId) {
         *self.unanswered.entry(lease).or_default() += 1;
+        self.waits_since.entry(lease).or_insert_with(clock::now);
         self.used(lease);
     }
 
     pub fn renewal_answered(&mut self, lease: LeaseId) {
         self.unanswered.entry(lease).and_modify(|count| *count -= 1);
+        if self.waits_since.remove(&lease).is_some_and(|at| clock::now() - at >= SLOW_RENEWAL) {
+            self.slow.insert(lease);
+        }
     }
 
     /// No leader serves.
@@ -76,7 +84,8 @@ impl LateLeases {
         let indexes = |it: &Member| {
             (it.node.status().committed_index, it.node.log().state().1.map_or(0, |last| last.index))
         };
-        let leader = cluster.leader().and_then(|id| cluster.servers[id].with_member(indexes));
+        let leader =
+            serving_leader(cluster).and_then(|id| cluster.servers[id].with_member(indexes));
         let (committed, last) = leader.unwrap_or_default();
         let (before, paused_for) = self.commit_pause;
         let is_waiting = committed == before && committed < last;
@@ -92,22 +101,17 @@ impl LateLeases {
         id: LeaseId,
         before_ms: Option<&u64>,
     ) -> bool {
-        if self.waited.get(&id).is_none_or(|waited| *waited < SLOW_RENEWAL) {
-            self.waited.remove(&id);
+        if !self.slow.contains(&id) {
             return false;
         }
-        let remaining = |it: &Member| it.lessor.remaining_ms(id).ok().flatten();
-        let now_ms = cluster
-            .leader()
-            .and_then(|leader| cluster.servers[leader].with_member(remaining))
-            .flatten();
+        let now_ms = remaining_ms(cluster, id);
         self.remaining_ms.extend(now_ms.map(|now_ms| (id, now_ms)));
         now_ms.zip(before_ms).is_some_and(|(now_ms, before_ms)| now_ms > *before_ms)
     }
 
     /// Counts `period` as time in which a leader has served.
     pub fn check(&mut self, cluster: &Cluster, period: Duration) -> Result<(), String> {
-        let Some((term, leases)) = cluster.leader().and_then(|id| {
+        let Some((term, leases)) = serving_leader(cluster).and_then(|id| {
             cluster.servers[id].with_member(|it| {
                 (
                     (it.node.cluster_id(), it.node.status().term),
@@ -137,7 +141,6 @@ impl LateLeases {
         let remaining_before = std::mem::take(&mut self.remaining_ms);
         for (id, ttl_s) in leases {
             if self.unanswered.get(&id).is_some_and(|count| *count > 0) {
-                *self.waited.entry(id).or_default() += period;
                 continue;
             }
             if self.is_renewed_by_a_copy(
@@ -151,8 +154,9 @@ impl LateLeases {
                 before.get(&id).map_or(Duration::ZERO, |it| it.saturating_sub(grace) + period);
             let ttl = Duration::from_secs(ttl_s.unsigned_abs());
             if idle > ttl + interval || idle.min(self.served_for) > ttl + grace_max {
+                let left_ms = remaining_ms(cluster, id);
                 return Err(format!(
-                    "lease {} with a TTL of {ttl_s} s still exists after {idle:?}",
+                    "lease {} with a TTL of {ttl_s} s still exists after {idle:?}, with {left_ms:?} ms left",
                     id.0
                 ));
             }
@@ -160,4 +164,10 @@ impl LateLeases {
         }
         Ok(())
     }
+}
+
+/// What the leader has left of a lease.
+fn remaining_ms(cluster: &Cluster, id: LeaseId) -> Option<u64> {
+    cluster.servers[serving_leader(cluster)?]
+        .with_member(|it| it.lessor.remaining_ms(id).ok().flatten())?
 }

@@ -18,8 +18,8 @@ use super::grpc::{Call, Connection, is_unprocessed};
 use super::leases::REOPEN_PAUSE;
 use super::optional::auth;
 use super::{Endpoint, Shared, keys};
-use crate::machine::clock;
 use crate::machine::network::MachineId;
+use crate::machine::{clock, steps};
 
 /// The default `--command-timeout` of etcdctl.
 pub const WRITE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -56,6 +56,8 @@ pub struct FailedWrite {
     pub was_refused: bool,
     /// The changes of users and roles that were acknowledged while the write was in flight.
     pub auth_changes: u64,
+    /// The last server has installed a snapshot meanwhile, which does not tell it the write's outcome.
+    pub has_met_snapshot: bool,
     pub error: String,
 }
 
@@ -129,7 +131,11 @@ impl State {
             self.put(&PutRequest { value, ..request.clone() }, &mut servers).await
         };
         if let Err(error) = keys::put_new_key(&self.shared, send).await {
+            let has_met_snapshot = servers
+                .last()
+                .is_some_and(|id| steps::has_reached(*id, "store replaced", began_at));
             self.failed_writes.borrow_mut().push(FailedWrite {
+                has_met_snapshot,
                 began_at,
                 failed_at: clock::now(),
                 servers,

@@ -37,6 +37,7 @@ struct Steps {
     free_until: BTreeMap<(MachineId, &'static str), Duration>,
     occurrences: BTreeMap<&'static str, u32>,
     occurrences_by_machine: BTreeMap<(MachineId, &'static str), u32>,
+    reached_at: BTreeMap<(MachineId, &'static str), Duration>,
     hold: Option<Hold>,
     /// The step that the next fault waits for, and the time from which every occurrence is a hit.
     aim: Option<(&'static str, Duration)>,
@@ -68,6 +69,11 @@ pub fn set_delays(delays: BTreeMap<&'static str, Delay>) {
 /// Replaces any earlier hold. Has no effect while the run delays no step, as during healing.
 pub fn hold(hold: Hold) {
     STEPS.with_borrow_mut(|steps| steps.hold = Some(hold));
+}
+
+/// Whether `machine` has reached a step at or after `since`.
+pub fn has_reached(machine: MachineId, name: &'static str, since: Duration) -> bool {
+    STEPS.with_borrow(|steps| steps.reached_at.get(&(machine, name)).is_some_and(|at| *at >= since))
 }
 
 /// How often all processes of `machine` together have reached a step.
@@ -111,6 +117,7 @@ pub(super) fn reach(machine: MachineId, name: &'static str) -> Option<Duration> 
     STEPS.with_borrow_mut(|steps| {
         *steps.occurrences.entry(name).or_default() += 1;
         *steps.occurrences_by_machine.entry((machine, name)).or_default() += 1;
+        steps.reached_at.insert((machine, name), clock::now());
         let delay = if steps.is_hit(name) {
             (steps.aim, steps.hit) = (None, Some(machine));
             AIMED_DELAY

@@ -55,11 +55,12 @@ fn affects(
     sick == server || is_needed || occurrence.leader.is_none_or(|leader| leader == sick)
 }
 
-/// Whether `write` has met the occurrence, and that has not ended well before the write's deadline.
+/// Whether `write` has met the occurrence, and that has not ended well before the write's deadline. As on etcd, a member
+/// that catches up by a snapshot meanwhile never learns the outcome.
 fn outlasts(recurring: &RecurringFault, occurrence: &Occurrence, write: &FailedWrite) -> bool {
     let recovered_at = occurrence.began_at + recurring.lasts + recurring.recovery;
-    write.began_at + IN_FLIGHT_MAX > occurrence.began_at
-        && write.began_at + WRITE_TIMEOUT < recovered_at
+    let needs = if write.has_met_snapshot { Duration::ZERO } else { WRITE_TIMEOUT };
+    write.began_at + IN_FLIGHT_MAX > occurrence.began_at && write.began_at + needs < recovered_at
 }
 
 /// `times` is how often the member on `server` has begun to shed its clients since the first occurrence.

@@ -99,6 +99,8 @@ impl Meeting {
             simulation.run_for(LAST_WRITES_FOR);
         }
         let (new, old) = self.prepare(simulation)?;
+        let was_forced =
+            simulation.cluster.servers[new].with_member(|it| it.node.history().was_forced());
         let new_cluster = self.begin(simulation, new, &old)?;
         // A cluster from `--restore-file` may wait for a majority of its desired size.
         if self.beginning != Beginning::RestoreFile {
@@ -114,6 +116,10 @@ impl Meeting {
         }
         let has_chosen = Reunion::new(self, new_cluster).run(simulation)?;
         trace::count(if has_chosen { "meeting with a choice" } else { "meeting without a choice" });
+        // A restore of a cluster that was ever forced gives up no write that was still on its way into a log.
+        if has_chosen && self.beginning == Beginning::Restore && was_forced != Some(true) {
+            return Err("a restore that has stopped the old quorum ends in a conflict".to_owned());
+        }
         self.check_outcome(simulation, new_cluster, has_chosen)?;
         simulation.clients.set_read_only(false);
         Ok(())
@@ -167,9 +173,6 @@ impl Meeting {
         let old_cluster = simulation.split().old_cluster;
         let (surviving, _) = simulation.surviving().ok_or("no cluster is healthy")?;
         simulation.end_split()?;
-        if has_chosen && self.beginning == Beginning::Restore {
-            return Err("a restore that has stopped the old quorum ends in a conflict".to_owned());
-        }
         let is_expected = if has_chosen && self.chooses_old() {
             lineage::kept(old_cluster, surviving).is_some() && surviving != new_cluster
         } else {
