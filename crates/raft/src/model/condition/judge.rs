@@ -254,6 +254,10 @@ impl Judge {
         let (Some(prompt_since), Some(report)) = (history.is_prompt.since(), leader.report) else {
             return false;
         };
+        // The write may be queued at the leader, where it does not count as an uncommitted entry yet.
+        if report.log_speed == LogSpeed::Slow {
+            return false;
+        }
         if is_isolated {
             // The leader's appends have kept trickling in, so this member's own link is congested, and not cut.
             return now >= began + limits.slow_write
