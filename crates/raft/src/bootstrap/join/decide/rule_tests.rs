@@ -328,6 +328,17 @@ fn rule_6_removed_member_replaces_only_its_own_successor() {
 }
 
 #[test]
+fn rule_6_member_that_holds_writes_believes_no_peer_that_still_lists_it() {
+    let marks = DirectoryMarks { holds_writes: true, ..DirectoryMarks::default() };
+    let beside = |members: &[u64]| {
+        let answers = [running(members, quorum())];
+        evaluated(Removed, &answers, |_| {}, |now| decide(&JoinInputs { marks, ..*now }))
+    };
+    assert!(matches!(beside(&[1, 2, 3]), JoinAction::Wait(_)));
+    assert_eq!(beside(&[2]), JoinAction::Archive);
+}
+
+#[test]
 fn rule_6_evicted_joining_member_tries_again() {
     let told = [running(&[2, 3], Running { dismissed: vec![1], ..quorum() })];
     let is_new = |it: &mut BootInputs| {

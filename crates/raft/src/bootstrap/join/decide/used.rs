@@ -81,6 +81,16 @@ pub(super) fn of_former_member(now: &JoinInputs<'_>) -> JoinAction {
     let Some(peer) = now.quorate(cluster) else {
         return await_former_cluster(cluster);
     };
+    // After `--force-new-cluster`, a member of the old side has the same cluster ID, and may just have started with
+    // its stored leader. Only the side that has removed this member can tell whether its writes were given up.
+    let knows_of_removal = |peer: &SeedResponse| {
+        peer.found.cluster == cluster
+            && peer.has_quorum()
+            && peer.found.members.iter().all(|listed| listed.id != member.0)
+    };
+    if now.marks.holds_writes && !now.answers.iter().any(knows_of_removal) {
+        return await_former_cluster(cluster);
+    }
     if is_desired_by_name {
         return JoinAction::Archive;
     }
