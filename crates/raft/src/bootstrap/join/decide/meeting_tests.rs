@@ -84,6 +84,7 @@ fn member_that_a_forced_cluster_has_removed_archives_only_shared_writes() {
     let mut record = Record::default();
     record.fork(CLUSTER, End { last: mark(SHARED), committed: mark(SHARED) });
     let mut forced = quorate();
+    forced.found.members.retain(|member| member.id != INITIAL_MEMBER.1.0);
     forced.found.history = Some(Box::new(record.history(CLUSTER, mark(FIRST_CHANGE))));
     assert_eq!(decided(DirectoryState::Removed, 0, forced.clone()), JoinAction::Archive);
     for state in [DirectoryState::Removed, DirectoryState::RolledBack { last: (1, 1) }] {
